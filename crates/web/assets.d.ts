@@ -164,6 +164,8 @@ type Item = Line &
     displayName?: string;
     isBot?: boolean;
     isPinned?: boolean;
+    /** Set if the person has saved it for later. */
+    savedLabel?: string;
     everyone?: string[];
     /** For a message from `@pager`: the titles of the incidents that it names, by id. */
     titles?: Texts;

@@ -264,6 +264,12 @@ fn a_critical_alert_in_a_storm_leads_the_page_and_the_banner() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_saved_message_is_listed_on_all_devices_and_its_reminder_arrives() {
+    browse("chat/later.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn no_answer_or_mention_is_missed_among_threads_and_unread_messages() {
     browse("chat/catch-up.mjs");
 }

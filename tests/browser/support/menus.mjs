@@ -5,7 +5,7 @@
 /** @typedef {import('playwright-core').Locator} Locator */
 /** @typedef {(target: Locator) => Promise<unknown>} Press */
 
-const IN_MENU = ['Copy link', 'Pin', 'Unpin', 'Mark unread', 'Edit', 'Delete'];
+const IN_MENU = ['Copy link', 'Save for later', 'Remind me…', 'Remove from Later', 'Pin', 'Unpin', 'Mark unread', 'Edit', 'Delete'];
 
 /** @type {Press} */
 const click = (target) => target.click();

@@ -4,7 +4,7 @@
 /** The line break inside a text: one line on the wire, no escapes. */
 export const BREAK = '\u2028';
 
-/** The sender of the cluster's own notices about paging. It is not an account. */
+/** The sender of the cluster's own messages, in rooms and to one person. It is not an account, and nobody can write to it. */
 export const PAGER = '@pager';
 
 /** A longer text is hardly meant to be sent, even in parts. */
@@ -84,6 +84,7 @@ export function nameIn(address) {
   if (viewIn(address).length) return '';
   try {
     const name = decodeURIComponent(address.slice(1).replace(/\/\d*$/, ''));
+    if (name === `@${PAGER}`) return PAGER;
     return asName(name.startsWith('@') ? name.slice(1) : name && `#${name}`);
   } catch {
     return '';

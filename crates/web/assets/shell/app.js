@@ -13,6 +13,7 @@ import { setUpFiles } from '../features/attachments/files.js';
 import { createTransfer } from '../features/attachments/transfer.js';
 import { setUpClusterWatch } from '../features/cluster/watch.js';
 import { BREAK, addressOf, asName, chatOf, messageIn, nameIn } from '../connection/wire.js';
+import { saveForLater } from '../features/later/menu.js';
 import { setUpCompanyLogin } from '../features/login/company.js';
 import { setUpLinkPage } from '../features/login/link-page.js';
 import { takeCallback } from '../features/login/provider.js';
@@ -313,6 +314,8 @@ export function setUpApp(talk, connection, changed) {
   const deeds = {
     erase: (item) => (item.isMine ? erase(item) : moderate(item)),
     pin: ({ id, isPinned }) => talk.pins.setPinned(talk.open, id, !isPinned),
+    later: ({ id }) => saveForLater(talk, acts, id),
+    unsave: ({ id }) => talk.saved.remove(talk.open, id),
     drop: (item, key) => talk.outbox.discard(key),
     redraft: (item, key) => talk.outbox.refused.filter((action) => action.key === key).forEach(moveToDraft),
     again: (item, key) => talk.outbox.retry(key),

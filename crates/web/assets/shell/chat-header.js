@@ -1,7 +1,7 @@
 // @ts-check
 // What introduces the open chat: the bar above it, and the row before its first message.
 
-import { inside } from '../connection/wire.js';
+import { PAGER, inside } from '../connection/wire.js';
 import { readInline } from '../store/text/inline.js';
 import { chatIcon, drawChatLabel } from '../widgets/chat-label.js';
 import { $, el, made, put, putAttribute } from '../widgets/dom.js';
@@ -27,7 +27,7 @@ export function drawChatHeader(talk) {
   const pause = !isRoom && talk.people.get(open).pausedUntil > Date.now();
   put($('here'), isRoom ? `${count ?? 0} online` : [presence, pause && 'paused'].filter(Boolean).join(' · '));
   // Without a connection, nothing is known about the others.
-  $('here').hidden = !talk.isIn || (isRoom && !here);
+  $('here').hidden = !talk.isIn || (isRoom && !here) || open === PAGER;
   $('here').classList.toggle('online', isRoom ? Boolean(count) : online.has(open));
   putAttribute($('message'), 'placeholder', `Message ${talk.groups.title(open)}`);
 }

@@ -2,6 +2,7 @@
 // The slash commands of the message field.
 
 import { inside } from '../connection/wire.js';
+import { remind } from '../features/later/commands.js';
 import { review, timeline } from '../features/look-back/commands.js';
 import {
   absence,
@@ -71,6 +72,7 @@ const COMMANDS = new Map([
   ['/hours', { run: hours, hint: 'Set the paging hours' }],
   ['/review', { run: review, hint: 'Look back at resolved incidents' }],
   ['/timeline', { run: timeline, hint: 'Show the steps of an incident' }],
+  ['/remind', { run: remind, hint: 'Remind yourself, as in /remind 2h text' }],
   ['/pause', { run: pause, hint: 'Pause your notifications' }],
   ['/resume', { run: resume, hint: 'End the pause' }],
   ['/quiet', { run: quiet, hint: 'Set your quiet hours' }],

@@ -1,6 +1,7 @@
 // @ts-check
 // What a person can do with a message: one row of buttons, which moves to the line that has the pointer or the focus.
 
+import { PAGER } from '../connection/wire.js';
 import { showMenu } from '../widgets/dialogs.js';
 import { $, all, around, isTouch, visible } from '../widgets/dom.js';
 
@@ -14,9 +15,12 @@ export function setUpTools(talk, pane, deeds) {
   /** Offers what has no button of its own. @param {Row} row @param {HTMLElement} opener */
   function openMenu({ item }, opener) {
     const has = (/** @type {string} */ look) => $('app').classList.contains(look);
+    const isSaved = talk.saved.items.has(item.id);
     const entries = [
-      { name: 'thread', label: 'Reply in thread', isOffered: !pane.isThread && !has('folding') },
+      { name: 'thread', label: 'Reply in thread', isOffered: !pane.isThread && !has('folding') && talk.open !== PAGER },
       { name: 'link', label: 'Copy link', isOffered: true },
+      { name: 'later', label: isSaved ? 'Remind me…' : 'Save for later', icon: isSaved ? 'clock' : 'later', isOffered: Boolean(item.id) },
+      { name: 'unsave', label: 'Remove from Later', icon: 'check', isOffered: isSaved },
       { name: 'pin', label: item.isPinned ? 'Unpin' : 'Pin', isOffered: has('pinning') },
       { name: 'unread', label: 'Mark unread', isOffered: !pane.isThread && !item.isMine },
       { name: 'edit', label: 'Edit', isOffered: item.isMine },

@@ -142,6 +142,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     const { open, me } = talk;
     if (!pane.isThread) talk.threads.annotate(log, shown);
     for (const item of shown) item.isPinned = talk.pins.has(open, item.id);
+    talk.saved.annotate(shown, Date.now());
     talk.outbox.preview(shown);
     // Until a replica says which messages mention this person, the text decides.
     if (!talk.alerts.isKnown) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);

@@ -14,7 +14,7 @@ import { canNotify, needsInstalling } from '../features/notifications/browser-pu
 import { drawName } from '../widgets/person-name.js';
 import { setUpProfileSettings } from '../features/people/settings.js';
 import { askForPeople, askForTopic } from './room-questions.js';
-import { addressOf, exactly } from '../connection/wire.js';
+import { PAGER, addressOf, exactly } from '../connection/wire.js';
 import { askForNewPassword } from '../features/login/change-password.js';
 
 /** @param {Talk} talk @param {Acts} acts */
@@ -182,7 +182,8 @@ export function setUpPanels(talk, acts) {
     const isArchived = talk.directory.archived.has(talk.open);
     const isOwner = talk.presence.here?.people.some((person) => person.isOwner && person.name === talk.me);
     const mayArchive = talk.open.startsWith('#') && (isOwner || talk.profile.isAdmin);
-    $('say').hidden = $('thread-say').hidden = isArchived;
+    $('say').hidden = $('thread-say').hidden = isArchived || talk.open === PAGER;
+    $('readonly').hidden = talk.open !== PAGER;
     $('archived').hidden = !isArchived;
     $('archive').hidden = isArchived || !mayArchive;
     $('reopen').hidden = !mayArchive;
@@ -209,11 +210,12 @@ export function setUpPanels(talk, acts) {
     put($('access'), isPrivate ? 'Make public' : 'Make private');
     const state = [talk.presence.online.has(name) ? 'Online' : 'Offline', !isRoom && talk.availability.describe(name)];
     put($('about'), isRoom ? describeAccess(talk, name) : state.filter(Boolean).join(' · '));
+    $('about').hidden = name === PAGER;
     put($('membercount'), counting(all, 'member'));
     drawTopic($('fulltopic'), topic || 'No topic yet');
     $('level').value = talk.alerts.level(name);
     for (const id of ['topicrow', 'memberrow', 'leave']) $(id).hidden = !isRoom;
-    $('block').hidden = isRoom || name === talk.me;
+    $('block').hidden = isRoom || name === talk.me || name === PAGER;
     put($('block'), isBlocked ? 'Unblock' : 'Block');
     for (const id of ['access', 'end', 'default']) $(id).hidden = !isOwner;
     $('integrationrow').hidden = !mayManageIntegrations(talk);

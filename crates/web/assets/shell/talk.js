@@ -2,6 +2,7 @@
 // The store together with the state of the features. It passes the store's hooks on to them. Pure.
 
 import { PictureCache } from '../features/attachments/picture-cache.js';
+import { SavedMessages } from '../features/later/saved-messages.js';
 import { endings } from '../features/login/ending.js';
 import { Login } from '../features/login/login.js';
 import { Push } from '../features/notifications/push-subscription.js';
@@ -25,6 +26,7 @@ export class Talk extends Store {
   availability = new Availability(this);
   pictures = new PictureCache();
   pins = new Pins(this);
+  saved = new SavedMessages(this);
 
   /** @param {Keep} keep @param {Keep} tab @param {Shell} shell */
   constructor(keep, tab, shell) {
@@ -39,7 +41,7 @@ export class Talk extends Store {
 
   #defineFeatureActions() {
     this.outbox.define(listStatusKinds(this));
-    this.outbox.define({ ...this.pins.kinds, ...listIncidentKinds(this.incidents, (text) => this.showNotice(text)) });
+    this.outbox.define({ ...this.pins.kinds, ...this.saved.kinds, ...listIncidentKinds(this.incidents, (text) => this.showNotice(text)) });
   }
 
   /** Whether a replica is needed. */
@@ -76,12 +78,13 @@ export class Talk extends Store {
     this.incidents.refresh();
     this.schedule.refresh();
     this.pins.check();
+    this.saved.expire();
     this.pictures.doubt();
   }
 
   onTick() {
     this.pictures.settle(this.logs);
-    for (const feature of [this.push, this.incidents, this.absences, this.pins]) feature.tick();
+    for (const feature of [this.push, this.incidents, this.absences, this.pins, this.saved]) feature.tick();
   }
 
   hasWork() {
@@ -102,7 +105,7 @@ export class Talk extends Store {
   onEvent(event) {
     this.incidents.cards.onEvent(event);
     this.schedule.onEvent(event);
-    return this.pins.onEvent(event) || this.incidents.onEvent(event);
+    return this.saved.onEvent(event) || this.pins.onEvent(event) || this.incidents.onEvent(event);
   }
 
   /** @type {Store['onReply']} */
@@ -124,6 +127,7 @@ export class Talk extends Store {
   onAmended(ids, text) {
     this.incidents.amend(ids, text);
     this.pins.amend(ids, text);
+    this.saved.amend(ids, text);
     if (!text) this.pictures.drop(ids);
   }
 
@@ -131,6 +135,7 @@ export class Talk extends Store {
   onChatGone(name) {
     this.incidents.drop(name);
     this.pins.drop(name);
+    this.saved.drop(name);
     this.pictures.doubt();
   }
 
@@ -138,6 +143,8 @@ export class Talk extends Store {
   onChatsListed({ isComplete, hasNewRoom }) {
     if (hasNewRoom) this.incidents.list();
     if (hasNewRoom) this.schedule.onRoomsChanged();
+    // Items of a room that the account has been in before can be read again.
+    if (hasNewRoom) this.saved.expire();
     if (isComplete) this.pins.onListed();
   }
 }

@@ -1,6 +1,7 @@
 // @ts-check
 // The rooms and accounts of the server that this account can see. No event announces a new one, so they are fetched from time to time. Pure.
 
+import { PAGER } from '../connection/wire.js';
 import { EVERYONE } from './text/mentions.js';
 import { mayBeGroup } from './groups.js';
 
@@ -50,7 +51,7 @@ export class Directory {
 
   /** Whether an account can read what is written to it, as far as that is known. Lists offer no others. @param {string} name */
   isReachable(name) {
-    return !this.talk.people.get(name).isSuspended && !this.talk.traits.has(name, 'program');
+    return name !== PAGER && !this.talk.people.get(name).isSuspended && !this.talk.traits.has(name, 'program');
   }
 
   /** Whether an account of this name is known to exist. @param {string} name */

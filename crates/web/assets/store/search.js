@@ -26,7 +26,8 @@ export class Search {
    */
   find(typed, done, missing) {
     const { talk } = this;
-    const name = asName(typed);
+    // A chat may have a name that nobody can type, as `@pager` does.
+    const name = talk.chats.all.has(typed) ? typed : asName(typed);
     if (!name) return done('', sentence('BAD_NAME'));
     if (talk.chats.all.has(name)) return done(name);
     if (name.startsWith('#')) {

@@ -250,13 +250,14 @@ export function updateItem(node, item, me, showFile, card) {
   const isSame = node.item?.text === text && !node.item.isIncident && node.item.gist === gist && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}` && `${node.item.everyone}` === `${item.everyone}`
     && JSON.stringify(node.item.titles) === JSON.stringify(item.titles);
   const makeText = () => (gist ? [folded(gist, () => body(item, me))] : body(item, me));
-  const same = card ? [card] : isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|pinmark/.test(className)) : file?.name === text ? [] : makeText();
+  const same = card ? [card] : isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|pinmark|savedmark/.test(className)) : file?.name === text ? [] : makeText();
   const [focused] = /** @type {HTMLButtonElement[] & Row[]} */ (all('button:focus', content));
   content.replaceChildren(
     original ? quote(quoted) : '',
     ...same,
     file ? content.querySelector('.file') ?? showFile(item) : '',
     item.isPinned ? el('div', { className: 'pinmark' }, icon('pin'), 'Pinned') : '',
+    item.savedLabel ? el('div', { className: 'savedmark' }, icon('later'), item.savedLabel) : '',
     reactions.length ? kinds(reactions, me) : '',
     replies === undefined ? '' : threadButton(replies, item.summary),
   );

@@ -11,6 +11,7 @@ import { flat } from '../../store/text/text.js';
 import { avatar } from '../../widgets/avatar.js';
 import { $, all, button, counting, el, isNarrow, put, said, sync } from '../../widgets/dom.js';
 import { icon } from '../../widgets/icons.js';
+import { setUpSavedList } from '../later/list.js';
 import { FILTERS, arrangeItems } from './rows.js';
 
 /** So many rows are added at a time. To find them, at most so many pages are fetched. */
@@ -18,12 +19,15 @@ const ROWS = 30;
 const PAGES_MAX = 10;
 /** So many new rows are shown at once, because *Mark all as read* clears only those that are shown. */
 const NEW_ROWS_MAX = 300;
+/** The filter that lists the saved messages in place of the items. */
+const LATER = 'Later';
 
 /** @param {Talk} talk @param {Acts} acts */
 export function setUpActivity(talk, acts) {
   const isShown = () => !talk.open && viewIn(location.hash)[0] === 'activity';
 
   let filter = 'All';
+  const drawSaved = setUpSavedList(talk, acts);
   let rowsMax = ROWS;
   let pagesLeft = PAGES_MAX;
   /** @type {ActivityRow[]} */
@@ -101,6 +105,8 @@ export function setUpActivity(talk, acts) {
   function describeState(rows) {
     const { isPaging, next } = talk.activity;
     if (!talk.isIn || !talk.hasQuorum) return 'Items may be missing here until the connection is back.';
+    if (filter === LATER && talk.saved.items.size) return '';
+    if (filter === LATER) return talk.saved.isKnown ? 'Nothing is saved. Choose Save for later in the menu of a message.' : 'Loading…';
     if (rows) return '';
     if (isPaging) return 'Loading…';
     return next
@@ -119,8 +125,9 @@ export function setUpActivity(talk, acts) {
       activity.openList();
       extendTo(ROWS);
     }
-    const rows = activity.listed ? arrangeItems(activity.listed.values(), activity.listChats(), filter) : [];
-    if ((activity.next === Infinity || (rows.length < rowsMax && pagesLeft > 0)) && activity.fetchOlder()) pagesLeft--;
+    const isLater = filter === LATER;
+    const rows = activity.listed && !isLater ? arrangeItems(activity.listed.values(), activity.listChats(), filter) : [];
+    if (!isLater && (activity.next === Infinity || (rows.length < rowsMax && pagesLeft > 0)) && activity.fetchOlder()) pagesLeft--;
     const items = rows.filter(({ wasNew }, at) => at < (wasNew ? Math.max(rowsMax, NEW_ROWS_MAX) : rowsMax));
     shownRows = items;
     for (const { chat, id, count } of items) if (count) activity.fetchPreview(chat, id);
@@ -144,7 +151,10 @@ export function setUpActivity(talk, acts) {
       updateRow,
     );
     put($('activitystate'), isShown() ? describeState(items.length) : '');
-    $('olderitems').hidden = rows.length === items.length && (!activity.next || activity.next === Infinity);
+    drawSaved(isLater && isShown() ? rowsMax : 0);
+    const hasOlder = rows.length > items.length || (activity.next && activity.next !== Infinity);
+    $('olderitems').hidden = isLater ? talk.saved.items.size <= rowsMax : !hasOlder;
+    $('allread').hidden = isLater;
   }
 
   $('activityentry').onclick = show;
@@ -153,8 +163,8 @@ export function setUpActivity(talk, acts) {
     // Further new rows take the places of these.
     if (shownRows.filter(({ wasNew }) => wasNew).length >= NEW_ROWS_MAX) talk.activity.openList();
   };
-  $('olderitems').onclick = () => extendTo(shownRows.length + ROWS);
-  for (const name of Object.keys(FILTERS)) {
+  $('olderitems').onclick = () => extendTo((filter === LATER ? rowsMax : shownRows.length) + ROWS);
+  for (const name of [...Object.keys(FILTERS), LATER]) {
     const onclick = () => {
       filter = name;
       extendTo(ROWS);

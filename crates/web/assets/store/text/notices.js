@@ -31,6 +31,8 @@ export const findIncidents = (text) => text.split(INCIDENT).filter((_, at) => at
  * @param {Part[]} parts @param {string} room @param {Texts} titles @returns {Part[]}
  */
 export function linkIncidents(parts, room, titles) {
+  // The reader of a direct message may be no member of the incident's room.
+  if (!room.startsWith('#')) return parts;
   const isHandoff = parts.some((part) => typeof part === 'string' && part.includes(OPEN_INCIDENTS));
   /** @param {string} id @returns {Part} */
   function link(id) {
@@ -48,7 +50,7 @@ export function linkIncidents(parts, room, titles) {
 
 /** Returns the link that follows a notice about the schedule, or a handoff with open incidents. @param {string} text @param {string} room @returns {Part[]} */
 export function linkSchedule(text, room) {
-  if (!/ (?:on call|rotation|overrides?|swap(?:ped)?|absent|backup)\b/.test(text)) return [];
+  if (!room.startsWith('#') || !/ (?:on call|rotation|overrides?|swap(?:ped)?|absent|backup)\b/.test(text)) return [];
   const tab = text.includes(OPEN_INCIDENTS) ? 'incidents' : 'schedule';
   return [' ', { tag: 'a', link: addressOf(room).replace('#', `#/oncall/${tab}/`), inside: [`See the ${tab}`] }];
 }

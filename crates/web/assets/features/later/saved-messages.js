@@ -1,0 +1,157 @@
+// @ts-check
+// The messages that the person has saved for later. The cluster keeps their ids and sends the reminders; texts are fetched when they are
+// shown, and never stored. Pure.
+
+import { message } from '../../connection/wire.js';
+import { describeSaved } from './times.js';
+
+/** `due` is the time of the reminder, or 0. @typedef {{ id: number, chat: string, due: number }} SavedItem */
+
+const DONE = 'done';
+const REFUSALS = { TOO_MANY: 'You have saved 1,000 messages. Mark some as done first.' };
+
+/** @param {string[]} fields those of a `later` line, after its first @returns {SavedItem} */
+const parseItem = ([id, chat, due]) => ({ id: Number(id), chat, due: Date.parse(due) || 0 });
+
+export class SavedMessages {
+  /** All items by their ids, in the order of saving, as they will be after the actions that wait. @type {Map<number, SavedItem>} */
+  items = new Map();
+  isKnown = false;
+  /** @type {Map<number, SavedItem>} */
+  #stored = new Map();
+  /** @type {Action[]} */
+  #waiting = [];
+  /** The messages that have been requested. One that has not arrived is `undefined`. @type {Map<number, Line | undefined>} */
+  #lines = new Map();
+  #isStale = true;
+
+  /** @param {Talk} talk */
+  constructor(talk) {
+    this.talk = talk;
+  }
+
+  /** The `value` of an action is the last field of `later`. @type {Record<string, ActionKind>} */
+  kinds = {
+    later: {
+      describe: ({ value }) => (value === DONE ? 'Remove from Later' : 'Save for later'),
+      refusals: REFUSALS,
+      listLanes: ({ target }) => [`later ${target}`],
+      toRequest: ({ target = 0, value }) => ['later', target, ...(value ? [value] : [])],
+      onDone: (action, _, { isRepeat }) => {
+        applyAction(this.#stored, action);
+        this.#isStale ||= isRepeat;
+      },
+      onChanged: (actions) => {
+        this.#waiting = actions.filter(({ error }) => !error);
+        this.#update();
+      },
+    },
+    remind: {
+      describe: () => 'Reminder',
+      failure: 'Not set',
+      refusals: REFUSALS,
+      // A repeat gets the first answer to each key, and so the same id.
+      send: ({ key, chat, text, value = '' }, { ask, finish }) =>
+        ask(['send', chat, text], (sent) => (sent.fields ? ask(['later', sent.fields[3], value], finish, `${key}-later`) : finish(sent))),
+      // Only the cluster knows when a duration ends.
+      onDone: () => this.#fetch(),
+    },
+  };
+
+  /** Saves a message, and replaces its reminder by one at the time `due`, or by none. @param {string} chat @param {number} id */
+  save(chat, id, due = 0) {
+    this.talk.outbox.add({ kind: 'later', chat, target: id, value: due ? new Date(due).toISOString() : '' });
+  }
+
+  /** @param {string} chat @param {number} id */
+  remove(chat, id) {
+    this.talk.outbox.add({ kind: 'later', chat, target: id, value: DONE });
+  }
+
+  /** Writes a text into the person's chat with themselves, and saves it. @param {string} when a duration or a time @param {string} text */
+  remind(when, text) {
+    return this.talk.outbox.submit({ kind: 'remind', chat: this.talk.me, text, value: when });
+  }
+
+  /** Labels the rows of saved messages. @param {Item[]} rows @param {number} now */
+  annotate(rows, now) {
+    for (const row of rows) {
+      const item = this.items.get(row.id);
+      if (item) row.savedLabel = describeSaved(item.due, now);
+    }
+  }
+
+  /** Returns an item's message, and fetches it if it is not known. @param {SavedItem} item */
+  getLine({ id, chat }) {
+    const { talk } = this;
+    if (!this.#lines.has(id) && talk.isIn) {
+      this.#lines.set(id, undefined);
+      talk.ask(['history', chat, id + 1, 1], ({ data }) => {
+        const line = data.map(message).find((found) => found.id === id && !talk.logs.erased.includes(id));
+        if (!line) this.#forget((item) => item.id === id);
+        else if (this.#lines.has(id)) this.#lines.set(id, line);
+      });
+    }
+    return this.#lines.get(id);
+  }
+
+  /** Events may have been missed. */
+  expire() {
+    this.#isStale = true;
+    this.#lines.clear();
+  }
+
+  /** Replies come in order, so a long list waits until the messages of the open chat have arrived. */
+  tick() {
+    if (this.#isStale && this.talk.chats.isListed && !this.talk.log?.asked) this.#fetch();
+  }
+
+  /** Returns whether the event is about a saved message. @param {string[]} event */
+  onEvent([, , , what, , value]) {
+    if (what !== 'later') return false;
+    const fields = value.split('|');
+    const item = parseItem(fields);
+    if (fields.length < 3) this.#stored.delete(item.id);
+    else this.#stored.set(item.id, item);
+    this.#update();
+    return true;
+  }
+
+  /** These messages have a new text, or are erased. @param {number[]} ids @param {string} [text] */
+  amend(ids, text) {
+    if (text) for (const id of ids) this.#lines.delete(id);
+    else this.#forget(({ id }) => ids.includes(id));
+  }
+
+  /** The account cannot read this chat any more. @param {string} name */
+  drop(name) {
+    this.#forget(({ chat }) => chat === name);
+  }
+
+  #fetch() {
+    this.#isStale = false;
+    this.talk.ask(['later'], ({ data }) => {
+      this.#stored = new Map(data.map(([, ...fields]) => [Number(fields[0]), parseItem(fields)]));
+      this.isKnown = true;
+      this.#update();
+    });
+  }
+
+  /** @param {(item: SavedItem) => boolean} isGone */
+  #forget(isGone) {
+    for (const item of this.#stored.values()) if (isGone(item)) this.#stored.delete(item.id);
+    this.#update();
+  }
+
+  #update() {
+    this.items = new Map(this.#stored);
+    for (const action of this.#waiting) applyAction(this.items, action);
+    for (const id of this.#lines.keys()) if (!this.items.has(id)) this.#lines.delete(id);
+  }
+}
+
+/** @param {Map<number, SavedItem>} items @param {Action} action */
+function applyAction(items, { target = 0, chat, value = '' }) {
+  if (value === DONE) items.delete(target);
+  else items.set(target, { id: target, chat, due: Date.parse(value) || 0 });
+}
