@@ -57,7 +57,6 @@ pub(crate) fn list_due_times<S: Storage>(storage: &S) -> Result<Vec<(AccountId, 
 
 impl ApplyContext<'_> {
     /// Queues a direct message from `@pager`. Does nothing if there is no such account, or `text` is not a valid [`Text`].
-    #[cfg_attr(not(test), allow(dead_code, reason = "the rules for callers will use it"))]
     pub(crate) fn tell_person<S: Storage>(
         &mut self,
         storage: &mut S,

@@ -91,7 +91,6 @@ impl Model {
     }
 
     /// Queues a direct message from `@pager`.
-    #[allow(dead_code, reason = "the rules for callers will use it")]
     pub(super) fn tell_person(&mut self, account: u64, text: String) {
         let is_accepted = self.paging.has_format_20 && !self.is_deleted(account);
         let queue = self.later.queued.entry(account).or_default();
