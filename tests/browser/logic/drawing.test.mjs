@@ -143,3 +143,14 @@ test('the look back takes one round trip for any number of rooms, and few for ma
   }
   assert.ok((await lookBack(8, evenly)).isCut);
 });
+
+test('a person who is shown is looked up again after a minute, without any draw', () => {
+  const ann = joined(new Fake(), 'ann');
+  const { people } = ann.talk;
+  people.get('ann');
+  ann.settle();
+  people.get('ann');
+  const { now } = ann;
+  for (let round = 0; round < 3; round++) ann.settle();
+  assert.ok(Number(people.cache.get('ann')?.fetchedAt) > now);
+});

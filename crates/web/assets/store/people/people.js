@@ -45,6 +45,8 @@ export class People {
   cache = new Map();
   /** The names for the next lookups. @type {Set<string>} */
   wanted = new Set();
+  /** The names that a view has shown since their last lookup. No draw may come when they get old. @type {Set<string>} */
+  shown = new Set();
   isAsking = false;
   /** Grows whenever a display name or a picture changes. */
   version = 0;
@@ -62,9 +64,14 @@ export class People {
 
   /** Returns what is known of an account, and schedules a lookup if that is missing or old. @param {string} name */
   get(name) {
-    const entry = this.cache.get(name);
-    if (!entry || this.talk.now - entry.fetchedAt >= FRESH_FOR) this.refresh([name]);
-    return entry?.person ?? unknownPerson(name);
+    if (this.#isOld(name)) this.refresh([name]);
+    else this.shown.add(name);
+    return this.cache.get(name)?.person ?? unknownPerson(name);
+  }
+
+  /** @param {string} name */
+  #isOld(name) {
+    return this.talk.now - (this.cache.get(name)?.fetchedAt ?? -Infinity) >= FRESH_FOR;
   }
 
   /** Whether an account has been looked up. @param {string} name */
@@ -98,10 +105,11 @@ export class People {
   /** Sends the next lookup. Replies come in order, so it waits until the messages of the open chat have arrived. */
   tick() {
     const { talk } = this;
+    for (const name of this.shown) if (this.#isOld(name) && this.shown.delete(name)) this.refresh([name]);
     if (this.isAsking || !this.wanted.size || !talk.chats.isListed || talk.log?.asked) return;
     const names = [...this.wanted].slice(0, BATCH);
     this.isAsking = true;
-    talk.ask(
+    talk.poll(
       ['whois', ...names],
       (reply) => {
         this.isAsking = false;
