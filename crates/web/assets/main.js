@@ -27,7 +27,9 @@ const link = new Link(location.origin, Math.random);
 link.learn(keep.get('doors', []));
 
 const exchange = createExchange(link);
-let isQueued = false;
+/** A draw that another one has asked for, as after marking a message as read, waits this long, so that the first is painted. */
+const PAINT_PAUSE = 20;
+let [isQueued, isDrawing] = [false, false];
 const talk = new Talk(keep, tab, {
   write: (line) => connection.write(line),
   changed,
@@ -66,12 +68,13 @@ const checkRelease = watchRelease(talk, app);
 function changed() {
   if (isQueued) return;
   isQueued = true;
-  setTimeout(draw);
+  setTimeout(draw, isDrawing ? PAINT_PAUSE : 0);
 }
 
 function draw() {
-  isQueued = false;
+  [isQueued, isDrawing] = [false, true];
   app.draw();
+  isDrawing = false;
   connection.step();
 }
 

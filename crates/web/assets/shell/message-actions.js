@@ -12,6 +12,12 @@ export function setUpTools(talk, pane, deeds) {
   const box = pane.part('log');
   const tools = $('tools');
 
+  /** On a touch screen, a tap shows the buttons below its line. @param {boolean} isPicked */
+  function setPicked(isPicked) {
+    tools.classList.toggle('picked', isPicked);
+    for (const list of [$('log'), $('thread-log')]) list.classList.toggle('picking', isPicked && list === box);
+  }
+
   /** Offers what has no button of its own. @param {Row} row @param {HTMLElement} opener */
   function openMenu({ item }, opener) {
     const has = (/** @type {string} */ look) => $('app').classList.contains(look);
@@ -55,14 +61,14 @@ export function setUpTools(talk, pane, deeds) {
     if (!row) return;
     const isOpen = tools.className && row.contains(tools);
     if (button?.name === 'menu') openMenu(row, button);
-    tools.className = '';
+    setPicked(false);
     if (button) return deeds[button.name]?.(row.item, button.value);
     if (around(event, '.who, .avatar') && !row.matches('.mine, .system')) return deeds.who(row.item, '');
     // On a touch screen there is no pointer that rests on a line.
     if (!isTouch() || around(event, 'a, summary')) return;
     const wasAtEnd = pane.part('down').hidden;
     row.append(tools);
-    tools.className = isOpen ? '' : 'picked';
+    setPicked(!isOpen);
     if (wasAtEnd) box.scrollTop = box.scrollHeight;
     tools.scrollIntoView({ block: 'nearest' });
   };
@@ -87,7 +93,7 @@ export function setUpTools(talk, pane, deeds) {
   /** Shift+Tab goes to the newest line, unless another one is in use, perhaps by a dialog. */
   function rest() {
     const row = tools.closest('.line');
-    if (!row?.isConnected) tools.className = '';
+    if (!row?.isConnected) setPicked(false);
     const newest = [...box.children].findLast((one) => one.item);
     if (row === newest) return;
     if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within') || all('dialog[open]')[0])) newest?.append(tools);
@@ -96,8 +102,10 @@ export function setUpTools(talk, pane, deeds) {
   // The buttons are one stop of the Tab key, and the arrows lead to the others.
   pane.part('message').addEventListener('keydown', ({ key }) => {
     if (key !== 'Tab') return;
+    rest();
     const [stop] = visible('.named', tools);
     for (const button of all('button', tools)) button.tabIndex = button === stop ? 0 : -1;
   });
-  return rest;
+  // Moving the buttons costs as much as a new row, so a draw does that only if they have lost their line.
+  return () => (box.contains(tools) && tools.closest('.line')) || rest();
 }

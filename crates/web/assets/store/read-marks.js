@@ -162,11 +162,14 @@ export class Marks {
   /** Unlike `read`, `skim` leaves the items of the activity new. @param {'read' | 'skim'} op @param {string} name @param {number} read */
   send(op, name, read) {
     const { talk } = this;
-    talk.ask([op, name, read], () => {
+    const done = () => {
       // A list of chats that was asked for before has brought the old mark back.
       const chat = talk.chats.get(name);
-      if (chat && chat.read < read) talk.chats.wasRead(chat, read);
-    });
+      if (!chat || chat.read >= read) return;
+      talk.chats.wasRead(chat, read);
+      talk.shell.changed();
+    };
+    talk.ask([op, name, read], done, { isQuiet: true });
   }
 
   /** The open chat counts as unread from this message on, until it is opened again. @param {number} id */

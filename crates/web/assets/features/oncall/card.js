@@ -57,8 +57,8 @@ export function makeCard(
     isLinked && { href: addressOf(room, id) },
   );
   const description = said('p', 'card-description', '');
-  const age = el('span');
-  const address = el('span', {}, `Incident ${id} in ${inside(room)}`);
+  const age = el('span', { className: 'card-fact' });
+  const address = el('span', { className: 'card-fact' }, `Incident ${id} in ${inside(room)}`);
   const pages = el('ol', { className: 'incident-pages', ariaLabel: 'Pages' });
   const snooze = el('p', { className: 'card-snooze' });
   const answers = makeActionButtons(act, ['acknowledge', 'resolve']);
