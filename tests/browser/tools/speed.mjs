@@ -5,7 +5,7 @@
 //
 //   --only start,rooms   runs only these parts of speed/parts.mjs
 //   --slow 4             how much slower the CPU is
-//   --scale 1            the size of the history, in units of about 12,000 messages
+//   --scale 1            the size of the history, in units of about 12,000 messages and 2,000 incidents
 //   --verbose            also prints the page's CPU time, its requests, and its profile
 //
 // Each program gets three replicas of its own with the same team. With two, the last column has the second one's figure as a share of the

@@ -13,7 +13,6 @@ import { median, report } from './tab.mjs';
 /** What the client fetches in the background after a login has ended after this time. */
 const SETTLED = 3000;
 const IDLE = 10_000;
-const INCIDENTS = 2000;
 const PHOTOS = 12;
 
 /** Returns a tab at the end of a room. @param {OpenTab} openTab @param {Team['reader']} member @param {string} room @param {number} [width] */
@@ -128,7 +127,7 @@ export const PARTS = {
     let frames = [];
     const scrollBack = `(async () => {
       const [seen, frames, log, began] = [new Set(), [], $('#log'), now()];
-      for (let last = began; seen.size < 2000 && last < began + 90_000; last = now()) {
+      for (let last = began; seen.size < 2000 && !$('#log .top') && last < began + 90_000; last = now()) {
         log.scrollTop -= 400;
         await painted();
         frames.push(now() - last);
@@ -197,7 +196,7 @@ export const PARTS = {
   /** It comes last, because it adds rooms. */
   async oncall(team, openTab) {
     const { reader } = team;
-    await team.addIncidents(INCIDENTS);
+    await team.addIncidents();
     const first = await enter(openTab, reader, '#r01');
     await timeOnCall(first, ' with 24 rooms');
     await first.page.close();

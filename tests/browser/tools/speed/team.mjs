@@ -14,6 +14,7 @@ const PEOPLE = Array.from({ length: 50 }, (_, at) => `p${`${at}`.padStart(2, '0'
 const ROOMS = Array.from({ length: 23 }, (_, at) => `r${`${at}`.padStart(2, '0')}`);
 /** The posts of one unit of scale. A third of them are in the first room, and their replies come on top. */
 const POSTS = 7500;
+const INCIDENTS = 2000;
 const FIRST_TIME = Date.UTC(2025, 0, 1);
 const PERIOD = 90 * 86_400_000;
 const WORDS = 30_000;
@@ -21,8 +22,9 @@ const WORDS = 30_000;
 export class Team {
   #random = numbers(1);
 
-  /** @param {Client} reader whose browser is measured @param {Client} writer */
-  constructor(reader, writer) {
+  /** @param {Client} reader whose browser is measured @param {Client} writer @param {number} scale */
+  constructor(reader, writer, scale) {
+    this.scale = scale;
     this.reader = reader;
     this.writer = writer;
   }
@@ -34,7 +36,7 @@ export class Team {
       const member = await addMember(name);
       return Object.assign(member, { name, ticket: (await member.ok('ticket'))[0] });
     }
-    const team = new Team(await addWithTicket(PEOPLE[0]), await addWithTicket(PEOPLE[1]));
+    const team = new Team(await addWithTicket(PEOPLE[0]), await addWithTicket(PEOPLE[1]), scale);
     const path = join(cluster.folder, 'export.jsonl');
     writeFileSync(path, team.#printExport(POSTS * scale));
     await cluster.run('import', path, '--merge-accounts');
@@ -99,9 +101,9 @@ export class Team {
     await Promise.all(Array.from({ length: count }, () => this.writer.send(room, this.text())));
   }
 
-  /** Adds so many resolved incidents to `#ops`. @param {number} count */
-  async addIncidents(count) {
-    for (let at = 0; at < count; at++) {
+  /** Adds resolved incidents to `#ops`. */
+  async addIncidents() {
+    for (let at = 0; at < INCIDENTS * this.scale; at++) {
       const requests = [`trigger|#ops||disk${at}|disk ${at % 50} is full`, `acknowledge|#ops|disk${at}`, `resolve|#ops|disk${at}`];
       await Promise.all(requests.map((request) => this.writer.ok(request)));
     }
