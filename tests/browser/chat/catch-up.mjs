@@ -93,7 +93,7 @@ test('each answer and mention is found on either device, and a bystander is left
   await chat(bystander, 'bob').waitFor();
   for (const step of [() => {}, () => bystander.reload()]) {
     await step();
-    await expectTexts(bystander.locator('#activityentry .count, #rooms .count, #people .count'), '1', '', '1');
+    await expectTexts(bystander.locator('#activityentry .count, #lists nav .count'), '1', '1', '');
   }
   await bystander.context().close();
 
@@ -222,8 +222,7 @@ test('after a day of traffic, what concerns the person is on the first screen', 
   }
   const [phone, laptop] = [await enter('hal', PHONE), await enter('hal')];
   for (const page of [phone, laptop]) {
-    const counts = page === phone ? ['1', '@ 3', '@ 4', '@ 4', '@ 40', '•'] : ['@ 3', '@ 4', '•', '@ 4', '@ 40', '1'];
-    await expectTexts(page.locator('#lists nav .count'), ...counts);
+    await expectTexts(page.locator('#lists nav .count'), '1', '@ 3', '@ 4', '@ 4', '@ 40', '•');
     await page.locator(page === phone ? '#side' : '#activity').waitFor();
     assert.equal(await page.title(), '(52) Plainsong');
     await look(page, 'day');

@@ -97,7 +97,7 @@ test('an old mention keeps its red count behind 1,200 newer replies, and the own
   for (let count = 0; count < 1200; count++) await eve.post(`reply|${root.id}|objection ${count}`);
   const page = await enter('dan');
   await page.locator('#items .fresh').getByText('please sign this').waitFor();
-  assert.deepEqual(await page.locator('#rooms .count').allTextContents(), ['@ 999+', '•', '@ 1']);
+  assert.deepEqual(await page.locator('#lists nav .count').allTextContents(), ['@ 999+', '@ 1', '•']);
 });
 
 test('a group chat counts its messages and its replies, each once', async (t) => {

@@ -280,12 +280,15 @@ test('a call in the last of many rooms changed nothing in view, and most people 
   const before = await names();
   writer('bot', '#room100')(['news']);
   await button(page, '↓ More unread').waitFor();
-  writer('bob', '#room149')(['look, @ann']);
-  await button(page, '↓ Unread for you').click();
-  await seen(button(page, '#room149 @ 1'));
-  await button(page, '↑ More unread').click();
-  await seen(button(page, '#room100 •'));
   assert.deepEqual(await names(), before, 'the list has not moved');
+  writer('bob', '#room149')(['look, @ann']);
+  await seen(button(page, '#room149 @ 1'));
+  await button(page, '↓ More unread').click();
+  for (const name of ['#room100 •', '#room149 @ 1']) await seen(button(page, name));
+  // So many would leave no room for the other chats.
+  for (let at = 0; at < 12; at++) writer(`caller${at}`, `#room${at}`)(['look, @ann']);
+  await button(page, '↑ Unread for you').click();
+  await seen(button(page, '#room149 @ 1'));
 });
 
 test('the unread line stood above what was read while it came', async () => {

@@ -85,9 +85,9 @@ export function setUpApp(talk, connection, changed) {
   const onCall = setUpOnCall(talk, connection, acts, (pages) => canNotify(keep) && notes.showPage(pages));
   const cluster = setUpClusterWatch(talk, connection);
   const activity = setUpActivity(talk, acts);
-  setUpCatchUpKeys(talk, acts, activity.show);
   const search = setUpSearch(talk, acts, router.route);
-  const { draw: drawSide, tick: tickSide, find, forget } = setUpSide(talk, acts, search.start);
+  const { draw: drawSide, tick: tickSide, find, forget, listChats } = setUpSide(talk, acts, search.start);
+  setUpCatchUpKeys(talk, acts, activity.show, listChats);
   const drawPanels = setUpPanels(talk, acts);
   const drawPins = setUpPins(talk, acts, (gallery, item) => files.show(gallery, item));
   const drawAdmin = setUpAdmin(talk, acts);

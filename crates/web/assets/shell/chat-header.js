@@ -15,11 +15,21 @@ export function drawTopic(element, topic) {
 }
 
 /** @param {Talk} talk */
+function drawStar(talk) {
+  const star = $('star');
+  const isStarred = talk.stars.all.has(talk.open);
+  star.onclick = () => talk.stars.set(talk.open, !talk.stars.all.has(talk.open));
+  putAttribute(star, 'aria-pressed', `${isStarred}`);
+  putAttribute(star, 'title', isStarred ? 'Remove the star' : 'Star this chat');
+}
+
+/** @param {Talk} talk */
 export function drawChatHeader(talk) {
   const { open } = talk;
   const { here, online } = talk.presence;
   const isRoom = open.startsWith('#');
   drawChatLabel($('title').firstChild, talk, open);
+  drawStar(talk);
   drawTopic($('topic'), talk.chats.get(open)?.topic ?? '');
   put($('availability'), isRoom ? '' : talk.availability.describe(open));
   const count = here?.people.filter((person) => person.isHere).length;

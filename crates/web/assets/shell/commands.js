@@ -45,6 +45,13 @@ async function topic(talk, acts, typed) {
   return '';
 }
 
+/** `/star` stars the open chat, and `/star off` removes its star. @type {Command} */
+async function star(talk, acts, typed) {
+  if (!/^(off)?$/i.test(typed)) return 'Type /star or /star off.';
+  talk.stars.set(talk.open, !typed);
+  return '';
+}
+
 /** @type {Command} */
 async function showHelp() {
   help();
@@ -56,6 +63,7 @@ const COMMANDS = new Map([
   ['/help', { run: showHelp, hint: 'Show keys and commands' }],
   ['/invite', { run: invite, hint: 'Add people to the room' }],
   ['/topic', { run: topic, hint: 'Set the topic' }],
+  ['/star', { run: star, hint: 'Star this chat, or /star off' }],
   ['/me', { hint: 'Describe an action' }],
   ['/page', { run: page, hint: 'Page whoever is on call, or @name' }],
   ['/ack', { run: acknowledge, hint: 'Acknowledge incidents' }],

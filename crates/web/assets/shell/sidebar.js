@@ -3,10 +3,11 @@
 
 import { asName } from '../connection/wire.js';
 import { fold } from '../store/names.js';
-import { arrange, formatBadge } from '../store/order.js';
+import { formatBadge } from '../store/order.js';
 import { drawChatLabel } from '../widgets/chat-label.js';
-import { $, around, el, isNarrow, needsRedraw, put, sync, visible } from '../widgets/dom.js';
+import { $, all, around, el, isNarrow, needsRedraw, put, sync, visible } from '../widgets/dom.js';
 import { showNewChat } from './new-chat.js';
+import { setUpSections } from './sidebar-sections.js';
 import { onKey, steer } from '../widgets/suggestions.js';
 import { setUpUnreadHints } from './unread-hints.js';
 
@@ -27,6 +28,7 @@ const GENERAL = '#general';
 export function setUpSide(talk, acts, search) {
   const { changed, fail, go } = acts;
   const field = $('open');
+  const sections = setUpSections(talk, changed);
   const drawUnreadHints = setUpUnreadHints();
   /** The accounts whose names begin with what is typed. @type {string[]} */
   let people = [];
@@ -36,6 +38,8 @@ export function setUpSide(talk, acts, search) {
   let peopleFetchedAt = 0;
   /** How many chats were looked for. */
   let finds = 0;
+  /** Whether a row has come, gone or changed since the hints were drawn, which measure the list. */
+  let hasMoved = false;
 
   const typedIn = () => field.value.trim().replace(/^@/, '');
   /** The name in the field, unless that holds words to search for. */
@@ -148,11 +152,11 @@ export function setUpSide(talk, acts, search) {
     // A room in the list may have been deleted since.
     if (name) find(name, name.startsWith('#') ? () => offerToCreate(name) : undefined);
   };
-  // From the empty field, the arrows take the focus through the chats.
+  // From the empty field, the arrows take the focus through the chats. The heading of a folded section stands for its chats.
   $('side').onkeydown = (event) => {
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
     if (!step) return;
-    const places = visible('#open, #lists li button, summary');
+    const places = visible('#open, #lists :is(li button:not(details:not([open]) *), summary, [aria-expanded=false], h2 :focus)');
     event.preventDefault();
     places[places.findIndex((one) => one === event.target) + step]?.focus();
   };
@@ -173,6 +177,7 @@ export function setUpSide(talk, acts, search) {
     const looks = { unread, urgent: forMe, online: isOnline, muted: isMuted };
     drawChatLabel(button.firstChild, talk, name);
     if (!needsRedraw(button, [looks, title, name === talk.open])) return;
+    hasMoved = true;
     for (const [look, isOn] of Object.entries(looks)) button.classList.toggle(look, Boolean(isOn));
     button.title = title;
     button.ariaCurrent = name === talk.open ? 'true' : null;
@@ -182,12 +187,11 @@ export function setUpSide(talk, acts, search) {
   /** @param {string} id @param {(Named & Partial<Counted>)[]} chats */
   function drawList(id, chats) {
     const marked = talk.unreadMarks.all;
-    sync(
-      $(id),
-      chats.map((chat) => ({ key: chat.name, unread: 0, ...chat })),
-      makeRow,
-      (row, chat) => updateRow(row, chat, marked),
-    );
+    const isUnread = (/** @type {Counted} */ { name, unread }) => marked.has(name) || (unread > 0 && talk.alerts.level(name) !== 'nothing');
+    const counted = chats.map(({ name, unread = 0 }) => ({ key: name, name, unread }));
+    const shown = typedIn() ? counted : sections.fold(id, counted, isUnread);
+    hasMoved ||= shown.length !== $(id).childElementCount;
+    sync($(id), shown, makeRow, (row, chat) => updateRow(row, chat, marked));
   }
 
   /** Lists what matches the text in the field, the best match first. @param {string} typed */
@@ -196,7 +200,7 @@ export function setUpSide(talk, acts, search) {
     const isLike = (/** @type {Named} */ { name }) =>
       fold(name).includes(fold(small)) || [name, ...talk.groups.others(name)].some((one) => talk.people.matches(one, small));
     const rank = (/** @type {Named} */ { name }) => name.length + (name.replace('#', '').startsWith(small.replace('#', '')) ? 0 : 100);
-    const best = (/** @type {Named[]} */ all) => all.filter(isLike).sort((a, b) => rank(a) - rank(b));
+    const best = (/** @type {Named[]} */ some) => some.filter(isLike).sort((a, b) => rank(a) - rank(b));
     const chats = [...talk.chats.all.values()];
     const like = best(chats);
     const accounts = [...new Set([...people, ...talk.directory.withoutChat])].filter(
@@ -204,6 +208,8 @@ export function setUpSide(talk, acts, search) {
     );
     return {
       foryou: [],
+      starred: [],
+      muted: [],
       rooms: like.slice(0, BEST),
       others: best([...accounts.map((name) => ({ name })), ...talk.directory.joinable]),
       people: [],
@@ -214,22 +220,13 @@ export function setUpSide(talk, acts, search) {
   }
 
   function listAll() {
+    const starred = talk.stars.all;
     // A suspended account must not show up until its state has arrived.
-    const everyone = talk.directory.withoutChat.filter((name) => talk.people.isKnown(name)).map((name) => ({ name }));
-    const marked = talk.unreadMarks.all;
-    const isListed = (/** @type {Named} */ { name }) => !talk.directory.archived.has(name) || personal.has(name) || marked.has(name);
-    const chats = [...talk.chats.all.values()].filter(isListed);
-    // A phone shows few rows, and its list is left as soon as a chat is chosen.
-    const comesFirst = (/** @type {Named} */ { name }) => isNarrow() && personal.has(name);
-    const first = arrange(chats.filter(comesFirst), talk.groups);
+    const everyone = talk.directory.withoutChat.filter((name) => talk.people.isKnown(name) && !starred.has(name));
     return {
-      foryou: [...first.people, ...first.rooms],
-      ...arrange(
-        chats.filter((chat) => !comesFirst(chat)),
-        talk.groups,
-      ),
-      others: talk.directory.joinable.filter(isListed),
-      everyone,
+      ...sections.arrange(personal.keys()),
+      others: talk.directory.joinable.filter(({ name }) => !talk.directory.archived.has(name)),
+      everyone: everyone.map((name) => ({ name })),
       rest: [],
     };
   }
@@ -239,11 +236,19 @@ export function setUpSide(talk, acts, search) {
     personal = talk.alerts.counts(true);
     const lists = typed ? listMatches(typed) : listAll();
     $('side').classList.toggle('filtering', Boolean(typed));
+    const focused = all('#lists li :focus')[0];
     for (const [id, chats] of Object.entries(lists)) drawList(id, chats);
+    // A chat that has moved to another section keeps the focus.
+    if (focused?.isConnected === false)
+      all('#lists li button')
+        .find(({ value }) => value === focused.value)
+        ?.focus({ preventScroll: true });
     if (typed && lists.others.length) $('more').open = true;
     $('more').hidden = !lists.others.length;
     put($('more').children[0], typed ? 'More rooms and people' : 'Rooms to join');
     $('first').hidden = !lists.foryou.length;
+    $('stars').hidden = !lists.starred.length;
+    $('silent').hidden = !lists.muted.length;
     field.placeholder = isNarrow() ? 'Find a chat, or search messages' : 'Go to a room or person';
     $('team').hidden = !lists.everyone.length;
     const room = nameIn().replace(/^#?(?=.)/, '#');
@@ -259,14 +264,16 @@ export function setUpSide(talk, acts, search) {
     $('waiting').classList.toggle('urgent', elsewhere > 0);
     put($('waiting'), formatBadge(elsewhere, talk.chats.unread(true)));
     if (talk.me) drawChatLabel($('me').firstChild, talk, talk.me);
-    drawUnreadHints();
+    if (hasMoved || typed) drawUnreadHints();
+    hasMoved = Boolean(typed);
   }
 
   /** Nothing of it is for the next person. */
   function forget() {
     people = [];
+    sections.forget();
     roomsFetchedAt = 0;
     peopleFetchedAt = 0;
   }
-  return { draw, tick: refresh, find, forget };
+  return { draw, tick: refresh, find, forget, listChats: sections.listChats };
 }

@@ -1,11 +1,14 @@
 // @ts-check
-// The buttons at the edges of the sidebar that point to unread chats out of view. The list never reorders itself to show them.
+// Keeps unread chats in sight. Those with red counts stay at the top of the sidebar while it scrolls, unless they would fill half of it.
+// Buttons at its edges point to any others that are out of view.
 
 import { $, all, put } from '../widgets/dom.js';
 
 /** Returns the function that draws the buttons. */
 export function setUpUnreadHints() {
   const lists = $('lists');
+  const first = $('first');
+  let pinnedHeight = 0;
 
   /** @param {Row} hint @param {Row[]} rows the unread chats beyond this edge, the nearest first @param {string} arrow */
   function drawHint(hint, rows, arrow) {
@@ -21,17 +24,22 @@ export function setUpUnreadHints() {
   }
 
   function draw() {
-    const unread = $('open').value ? [] : all('.unread:not(.muted), .urgent', lists);
+    const unread = $('open').value ? [] : all('.unread:not(.muted, .pinned *), .urgent:not(.pinned *)', lists);
     const middle = (/** @type {Row} */ row) => row.offsetTop + row.offsetHeight / 2 - lists.scrollTop;
-    drawHint($('above'), unread.filter((row) => middle(row) < 0).reverse(), '↑');
-    drawHint(
-      $('below'),
-      unread.filter((row) => middle(row) > lists.clientHeight),
-      '↓',
-    );
+    const above = unread.filter((row) => middle(row) < pinnedHeight).reverse();
+    const below = unread.filter((row) => middle(row) > lists.clientHeight);
+    lists.classList.toggle('scrolled', lists.scrollTop > 0);
+    drawHint($('above'), above, '↑');
+    drawHint($('below'), below, '↓');
   }
 
+  const sizes = new ResizeObserver(() => {
+    pinnedHeight = first.offsetHeight <= lists.clientHeight / 2 ? first.offsetHeight : 0;
+    first.classList.toggle('pinned', pinnedHeight > 0);
+    $('listframe').style.setProperty('--pinned', `${pinnedHeight}px`);
+    draw();
+  });
+  for (const element of [lists, first, $('more')]) sizes.observe(element);
   lists.onscroll = draw;
-  addEventListener('resize', draw);
   return draw;
 }

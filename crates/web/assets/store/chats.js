@@ -132,7 +132,10 @@ export class Chats {
       this.since.forEach((line) => this.count(line));
       this.all.forEach((chat) => (this.newest = Math.max(this.newest, chat.newest)));
       const hasNewRoom = data.some(([, name]) => name.startsWith('#') && !this.listed.has(name));
-      if (this.isListed && hasNewRoom) talk.directory.fetchArchived();
+      if (this.isListed && hasNewRoom) {
+        talk.directory.fetchArchived();
+        talk.stars.fetch();
+      }
       this.listed = new Set(fresh.keys());
       if (!this.isListed) Object.assign(talk.alerts, { floor: this.newest, covered: this.listed });
       // A room that was joined may have a default of its own.

@@ -43,7 +43,7 @@ export class Presence {
     const name = talk.open;
     this.lookAt = talk.now;
     if (!talk.isIn) return;
-    const people = [...new Set([name, ...talk.chats.all.keys(), ...talk.directory.withoutChat])].filter(
+    const people = [...new Set([name, ...talk.chats.all.keys(), ...talk.stars.all, ...talk.directory.withoutChat])].filter(
       (chat) => chat && !chat.startsWith('#'),
     );
     const online = new Set();

@@ -25,6 +25,7 @@ import { Presence } from './presence.js';
 import { Profile } from './people/profile.js';
 import { CUT_OFF, Requests } from '../connection/requests.js';
 import { Search } from './search.js';
+import { Stars } from './stars.js';
 import { Threads } from './threads.js';
 import { Traits } from './people/traits.js';
 import { chatOf, inside, message, read, webAddressesIn } from '../connection/wire.js';
@@ -54,6 +55,7 @@ typing = new Typing(this);
   traits = new Traits(this);
   groups = new Groups(this);
   profile = new Profile(this);
+  stars = new Stars(this);
   /** @type {Attachment[]} */
   attachments = [];
 
@@ -117,7 +119,7 @@ typing = new Typing(this);
       onEdited: (before, after) => search.checkEdit(before, after),
     });
     outbox.define({ ...messages.kinds, ...threads.kinds, ...listChatKinds({ alerts, chats, directory, unreadMarks }) });
-    outbox.define(this.profile.kinds);
+    outbox.define({ ...this.profile.kinds, ...this.stars.kinds });
     return messages;
   }
 
@@ -174,6 +176,7 @@ typing = new Typing(this);
     this.directory.fetchArchived();
     this.marks.resume();
     this.logs.refresh(this.open);
+    this.stars.fetch();
   }
 
   /** What a login is followed by, without waiting for answers. @param {boolean} hasAskedForChats whether `fetchChats` has followed its request */
@@ -221,6 +224,7 @@ typing = new Typing(this);
     if (code === 'EVENTS_MISSED') {
 this.unreadMarks.fetch();
 this.directory.fetchArchived();
+      this.stars.fetch();
       this.chats.list();
       this.activity.check();
       this.onEventsMissed();
@@ -304,6 +308,7 @@ this.typing.tick();
     this.threads.onEvent(event);
     if (this.activity.onEvent(event)) return;
     if (this.about.learned(event)) return;
+    if (what === 'star') return this.stars.learn(name, value === 'on');
     if (what === 'unread') return this.unreadMarks.learn(name, Number(value));
 if (what === 'profile') return this.profile.fetch();
     const chat = this.chats.get(name);

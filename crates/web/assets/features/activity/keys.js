@@ -1,19 +1,19 @@
 // @ts-check
 // The keys for catching up: the next unread chat, and *Mark all as read*.
 
-import { arrange } from '../../store/order.js';
 import { question } from '../../widgets/dialogs.js';
 import { all, around, counting } from '../../widgets/dom.js';
 
-/** @param {Talk} talk @param {Acts} acts @param {() => void} showActivity */
-export function setUpCatchUpKeys(talk, acts, showActivity) {
+/** @param {Talk} talk @param {Acts} acts @param {() => void} showActivity @param {() => Counted[]} listChats in the order of the sidebar */
+export function setUpCatchUpKeys(talk, acts, showActivity, listChats) {
   /** Goes through the chats in the order of the sidebar. What is left in threads comes last. @param {boolean} isUpwards */
   function goToUnread(isUpwards) {
-    const { rooms, people } = arrange([...talk.chats.all.values()], talk.groups);
-    const chats = isUpwards ? [...rooms, ...people].reverse() : [...rooms, ...people];
+    const chats = isUpwards ? listChats().reverse() : listChats();
     const at = chats.findIndex(({ name }) => name === talk.open) + 1;
-    const isUnread = (/** @type {Chat} */ { name, unread }) =>
-      name !== talk.open && (talk.unreadMarks.all.has(name) || (unread && talk.alerts.level(name) !== 'nothing'));
+    const counts = talk.alerts.counts(true);
+    const isWanted = (/** @type {string} */ name) => counts.has(name) || talk.alerts.level(name) !== 'nothing';
+    const isUnread = (/** @type {Counted} */ { name, unread }) =>
+      name !== talk.open && (talk.unreadMarks.all.has(name) || (unread && isWanted(name)));
     const next = [...chats.slice(at), ...chats.slice(0, at)].find(isUnread);
     if (next) acts.go(next.name);
     else if (talk.activity.unseen.size) showActivity();

@@ -24,7 +24,7 @@ const PASSWORD_CHANGE_TAKES = 60_000;
 const UNSENT = /^(left|lines|acts|incidentActions|(outbox|draft|reply|edit) .*)$/;
 /** Whose login it was, and where it can go on. */
 const ABOUT_LOGIN = ['name', 'of', 'open', LOSS, 'ending', 'cluster', 'doors', 'sites', 'push'];
-const SETTINGS = ['theme', 'notify', 'hidesTyping', 'incidentOrder'];
+const SETTINGS = ['theme', 'notify', 'hidesTyping', 'incidentOrder', 'foldedSections'];
 const ANSWERED_QUESTIONS = ['seenReset', 'offerTo', 'phoneOfferedTo', 'checklistOf', 'checklistDoneBy'];
 
 /** Deletes the credentials and all that came from the chats, from the browser's storage or a tab's. @param {Keep} storage */
