@@ -315,14 +315,14 @@ test('search says what it covers, what it does not know, and when it must wait f
     await page.keyboard.press('Enter');
     await shows(page, expected);
   }
-  await search('pizza', 'No results for “pizza”');
-  await shows(page, 'only the rooms that you have joined');
-  await search('pizza in:lunch', 'You are not in #lunch.');
+  await search('sushi', 'No results for “sushi”');
+  await shows(page, 'all public rooms');
+  await search('pizza in:lunch', '1 result for “pizza in:lunch”');
   await search('pizza in:diner', 'There is no room called #diner.');
   await search('hello with:nobody', 'No account is called nobody.');
   await search('hello from:gone', '1 result');
-  await search('has:link from:lukasz', 'No account is called lukasz. Did you mean lw (Łukasz Wałęsa)?');
-  await shows(page, '“has:” is not a filter');
+  await search('is:saved from:lukasz', 'No account is called lukasz. Did you mean lw (Łukasz Wałęsa)?');
+  await shows(page, '“is:” is not a filter');
   await look(page, 'search');
   for (const id of [2, 3]) await order('kill', id);
   await search('hello from:zed', 'Search is unavailable, because too many servers are down.');

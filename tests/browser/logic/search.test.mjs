@@ -53,6 +53,46 @@ test('messages are found by their words, the newest first, and a refusal is a se
   assert.match(`${find('disk')}`, /^The server could not run this search/);
 });
 
+test('the order of the words and filters does not matter', () => {
+  const { ann, write, find } = team();
+  write('send|#ops|skipping the postgresql tests');
+  for (const typed of ['skip postgres', 'postgres skip', 'postgres "the" skip in:ops', 'skip postgres "tests"'])
+    assert.deepEqual(find(typed), ['skipping the postgresql tests'], typed);
+  for (const typed of ['from:ann from:dev', 'in:ops with:dev', 'on:today before:monday'])
+    assert.match(`${find(typed)}`, /^A search can have only one/, typed);
+  const listSpellings = (/** @type {string} */ typed) =>
+    translateQuery(ann.talk, typed, NOW).spellings.map((spelling) => `${spelling.trim().split(/\s+/).sort()}`);
+  assert.deepEqual(listSpellings('👍 🔥 🎉 👎'), listSpellings('👎 🎉 🔥 👍'));
+});
+
+test('a search covers all public rooms unless it names a chat, and can ask for files and links', () => {
+  const { ann } = team();
+  for (const [typed, ...expected] of [
+    ['disk', 'in:all'],
+    ['in:all in:all disk', 'in:all'],
+    ['in:ops in:all', '', 'in:#ops'],
+    ['in:#all', '', 'in:#all'],
+    ['with:all', '', 'in:@all'],
+    ['Has:File has: link', 'in:all', 'has:file', 'has:link'],
+    ['it has: failed has:wings', 'in:all'],
+  ]) {
+    const { scope, filters, problem } = translateQuery(ann.talk, typed, NOW);
+    assert.deepEqual([problem, scope, ...filters], ['', ...expected], typed);
+  }
+  assert.deepEqual(translateQuery(ann.talk, 'has:wings', NOW).unknownFilters, ['has:']);
+});
+
+test('the results of a room go when one loses it', () => {
+  const { ann, write, start } = team();
+  write('send|#ops|the disk', 'send|ann|which disk?');
+  const search = start('disk');
+  ann.talk.chats.gone('#ops');
+  assert.deepEqual(
+    search.hits.map(({ text }) => text),
+    ['which disk?'],
+  );
+});
+
 test('names in filters are translated to those that the server knows', () => {
   const { ann, write } = team();
   write('send|ann|hello');

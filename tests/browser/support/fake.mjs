@@ -451,6 +451,7 @@ export class Fake {
     if (words.some((word) => /^(from|in):@/.test(word))) return 'err|BAD_NAME|not a name';
     const has = (/** @type {Line} */ line, /** @type {string} */ word) => {
       const [, what, value] = word.match(/^(\w+):(.+)/) ?? [];
+      if (word === 'in:all') return true;
       if (what === 'from' || what === 'in') return (what === 'from' ? line.from : this.chat(line, me)) === value;
       const later = /^\d+$/.test(value) ? line.id - Number(value) : Date.parse(line.time) - Date.parse(value);
       if (what) return what === 'after' ? later > 0 : later < 0;

@@ -25,6 +25,7 @@ import { setUpOnCall } from '../features/oncall/interface.js';
 import { setUpRoomCards } from '../features/oncall/room-cards.js';
 import { setUpFaces } from '../features/people/faces.js';
 import { setUpPins } from '../features/pins/panel.js';
+import { setUpPreview } from '../features/preview/view.js';
 import { setUpThreadPanel } from '../features/threads/panel.js';
 import { drawAvatars } from '../widgets/avatar.js';
 import { drawChatHeader } from './chat-header.js';
@@ -88,6 +89,7 @@ export function setUpApp(talk, connection, changed) {
   const search = setUpSearch(talk, acts, router.route);
   const { draw: drawSide, tick: tickSide, find, forget, listChats } = setUpSide(talk, acts, search.start);
   setUpCatchUpKeys(talk, acts, activity.show, listChats);
+  const preview = setUpPreview(talk, acts, router.route);
   const drawPanels = setUpPanels(talk, acts);
   const drawPins = setUpPins(talk, acts, (gallery, item) => files.show(gallery, item));
   const drawAdmin = setUpAdmin(talk, acts);
@@ -183,13 +185,14 @@ export function setUpApp(talk, connection, changed) {
 
   function drawApp() {
     activity.arrive();
+    preview.leaveIfJoined();
     const { open } = talk;
     drawStatus(talk, connection, changed);
     drawAvatars(talk);
     document.body.classList.toggle('talking', Boolean(open));
     document.body.classList.toggle('searching', search.isShown());
     $('talk').hidden = !open;
-    $('nothing').hidden = Boolean(open || onCall.view.shownTab()) || search.isShown() || activity.isShown();
+    $('nothing').hidden = Boolean(open || onCall.view.shownTab()) || search.isShown() || activity.isShown() || preview.isShown();
     const id = messageIn(location.hash);
     router.updateAddress();
     if (talk.problem) showNotice(talk.problem);
@@ -199,6 +202,7 @@ export function setUpApp(talk, connection, changed) {
     onCall.draw();
     search.draw();
     activity.draw();
+    preview.draw();
     if (open) drawChatHeader(talk);
     drawThread();
     // This shows or hides the message fields, which measure themselves.
@@ -364,6 +368,7 @@ export function setUpApp(talk, connection, changed) {
   }
   $('talk').addEventListener('click', followLink);
   $('thread').addEventListener('click', followLink);
+  $('preview').addEventListener('click', followLink);
 
   /** A link may lead to a message in the room. @param {string} room @param {number} [id] */
   function offer(room, id) {

@@ -7,6 +7,7 @@ import { clock, shortDay } from '../store/log.js';
 import { MessageSearch } from '../store/message-search.js';
 import { directionOf } from '../store/text/direction.js';
 import { EMOJI } from '../store/text/emoji.js';
+import { addressOfMessage } from '../store/text/message-links.js';
 import { flat } from '../store/text/text.js';
 import { avatar } from '../widgets/avatar.js';
 import { $, all, around, counting, el, isTouch, put, said, sync, visible } from '../widgets/dom.js';
@@ -16,12 +17,13 @@ const BEFORE = 60;
 const ADDRESS = '#/search?';
 /** So many searches keep their results and their position. An older one is run again. */
 const KEPT_MAX = 10;
-const SCOPE = 'Search covers your direct messages, and only the rooms that you have joined.';
+const SCOPE = 'Search covers your own chats, and all public rooms.';
 
 /** Shows the part of a text that has the first of the words, with all of them marked. @param {string} text @param {string[]} words */
 function excerpt(text, words) {
   const line = flat(text, Infinity);
-  const patterns = words.map((word) => (/^[\p{L}\p{N}]/u.test(word) ? `(?<![a-z\\d])${word}` : `${word}\ufe0f?`));
+  const longestFirst = words.toSorted((a, b) => b.length - a.length);
+  const patterns = longestFirst.map((word) => (/^[\p{L}\p{N}]/u.test(word) ? `(?<![a-z\\d])${word}` : `${word}\ufe0f?`));
   const parts = words.length ? line.split(new RegExp(`(${patterns.join('|')})`, 'iu')) : [line];
   if (parts[1] && parts[0].length > 2 * BEFORE) parts[0] = `…${[...parts[0]].slice(-BEFORE).join('')}`;
   return el('span', { className: 'excerpt', dir: directionOf(line) }, ...parts.map((part, at) => (at % 2 ? el('mark', {}, part) : part)));
@@ -82,6 +84,7 @@ export function setUpSearch(talk, { changed, go }, route) {
 
   /** @param {string} chat @param {number} id */
   function openHit(chat, id) {
+    if (chat.startsWith('#') && !talk.chats.get(chat)) return visit(addressOfMessage(chat, id, false));
     talk.tab.set('openedHit', { chat, results: location.hash });
     go(chat, id);
   }

@@ -14,6 +14,7 @@ import { Absences } from '../features/people/absences.js';
 import { Availability } from '../features/people/availability.js';
 import { listStatusKinds } from '../features/people/status.js';
 import { Pins } from '../features/pins/pins.js';
+import { Preview } from '../features/preview/preview.js';
 import { Store } from '../store/talk.js';
 
 export class Talk extends Store {
@@ -27,6 +28,7 @@ export class Talk extends Store {
   pictures = new PictureCache();
   pins = new Pins(this);
   saved = new SavedMessages(this);
+  preview = new Preview(this);
 
   /** @param {Keep} keep @param {Keep} tab @param {Shell} shell */
   constructor(keep, tab, shell) {
@@ -79,12 +81,13 @@ export class Talk extends Store {
     this.schedule.refresh();
     this.pins.check();
     this.saved.expire();
+    this.preview.expire();
     this.pictures.doubt();
   }
 
   onTick() {
     this.pictures.settle(this.logs);
-    for (const feature of [this.push, this.incidents, this.absences, this.pins, this.saved]) feature.tick();
+    for (const feature of [this.push, this.incidents, this.absences, this.pins, this.saved, this.preview]) feature.tick();
   }
 
   hasWork() {
@@ -105,6 +108,7 @@ export class Talk extends Store {
   onEvent(event) {
     this.incidents.cards.onEvent(event);
     this.schedule.onEvent(event);
+    this.preview.onEvent(event);
     return this.saved.onEvent(event) || this.pins.onEvent(event) || this.incidents.onEvent(event);
   }
 

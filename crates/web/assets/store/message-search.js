@@ -1,8 +1,8 @@
 // @ts-check
 // One search for messages, whose results are fetched page by page. Pure.
 //
-// A search can consist of several series of `find` requests: one for each spelling of its emoji, or one for each chat if it has only
-// dates. Their results are merged, the newest first.
+// A search can consist of several series of `find` requests: one for each spelling of its emoji. Their results are merged, the newest
+// first.
 
 import { exactly, inside, message, sentence } from '../connection/wire.js';
 import { flat } from './text/text.js';
@@ -35,17 +35,16 @@ export class MessageSearch {
     this.typed = typed;
     this.query = translateQuery(talk, typed, now);
     this.problem = this.query.problem;
-    const chats = [...talk.chats.all.values()].filter(({ newest }) => newest);
+    this.joined = new Set(talk.chats.all.keys());
     /** The series that may have more results. All of those have ids below `before`. The first spelling has the emoji themselves. */
-    this.series = this.query.isNarrow
-      ? this.query.spellings.map((words, at) => ({ words, before: Infinity, hasNames: at > 0, isBegun: false }))
-      : chats.map(({ name, newest }) => ({ words: `in:${name}`, before: newest + 1, hasNames: false, isBegun: false }));
+    this.series = this.query.spellings.map((words, at) => ({ words, before: Infinity, hasNames: at > 0, isBegun: false }));
   }
 
   /** The results between which no further one can appear, the newest first. */
   get settled() {
     const oldest = Math.max(...this.series.map(({ before }) => before));
-    const lines = [...this.found.values()].filter(({ id }) => id >= oldest && !this.talk.logs.erased.includes(id));
+    const isLost = (/** @type {string} */ chat) => chat.startsWith('#') && this.joined.has(chat) && !this.talk.chats.get(chat);
+    const lines = [...this.found.values()].filter(({ id, to }) => id >= oldest && !isLost(to) && !this.talk.logs.erased.includes(id));
     return lines.sort((a, b) => b.id - a.id);
   }
 
@@ -74,7 +73,7 @@ export class MessageSearch {
     if (this.isAsking || !this.isLoading || !this.talk.isIn) return;
     const series = this.series.reduce((newest, one) => (one.before > newest.before ? one : newest));
     // Of two `before:`, the server takes the last.
-    const words = [...this.query.filters, series.words, series.isBegun ? `before:${series.before}` : ''].join(' ').trim();
+    const words = [this.query.scope, ...this.query.filters, series.words, series.isBegun ? `before:${series.before}` : ''].join(' ').trim();
     this.isAsking = true;
     this.talk.ask(
       ['find', words],
@@ -106,7 +105,7 @@ export class MessageSearch {
     );
     return sentence(code, {
       ...REFUSALS,
-      NOT_A_MEMBER: `You are not in ${chat}. Join it to search it.`,
+      NOT_A_MEMBER: `${chat} is private. Only its members can search it.`,
       NO_SUCH_ROOM: `There is no room called ${chat}.`,
       NO_SUCH_USER: `No account is called ${chat}.`,
     });

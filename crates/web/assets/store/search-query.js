@@ -8,24 +8,26 @@ import { plain } from './log.js';
 
 /** A filter, a phrase in the quotation marks that the server knows, or a word. */
 const TOKEN =
-  /(?<filter>from|in|with|after|since|before|on|during):(?<gap>\s*)(?<value>\S*)|["“”„«»「」](?<phrase>[^"“”„«»「」]*)["“”„«»「」]?(?<star>\*?)|\S+/giu;
-/** A word that looks like a filter, such as `has:link`, and not like a URL or a path. */
+  /(?<filter>from|in|with|after|since|before|on|during|has):(?<gap>\s*)(?<value>\S*)|["“”„«»「」](?<phrase>[^"“”„«»「」]*)["“”„«»「」]?(?<star>\*?)|\S+/giu;
+/** A word that looks like a filter, such as `is:saved`, and not like a URL or a path. */
 const FILTER_LIKE = /^\p{L}{2,}:(?=[^/\\:])/u;
-/** A word that may be the beginning of a longer one: *disk* also finds *disks*. */
+/** A word that may be the beginning of a longer one, wherever it stands: *disk* also finds *disks*. */
 const PREFIX = /^[\p{L}\p{N}]{3,}$/u;
 const PICTOGRAPH = /\p{Extended_Pictographic}/gu;
 /** The server's own ways to name a point in time: the id of a message, or a date with a time. */
 const POINT = /^(?:\d+|\d{4}-\d\d-\d\dT\S+)$/i;
 const NAME_FILTERS = ['from', 'in', 'with'];
+const CONTENTS = ['file', 'link'];
+/** Adds the public rooms that one has not joined. */
+const EVERYWHERE = 'in:all';
 const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
 /** Each emoji can be stored in several ways. At most this many combinations are searched. */
 const SPELLINGS_MAX = 9;
 
 /**
- * `filters` narrow every request. Each of the `spellings` of the words takes requests of its own. A hit shows all of the `emoji`, and
- * has the `words` marked. `isNarrow` is false if there are only dates, which the server does not accept. `unknownFilters` are
- * searched for as words, because messages contain such words too.
- * @typedef {{ filters: string[], spellings: string[], emoji: string[], words: string[], isNarrow: boolean, unknownFilters: string[], problem: string }} Query
+ * `filters` narrow every request, and `scope` widens it unless they name a chat. Each of the `spellings` of the words takes requests of its own. A hit shows all of the `emoji`, and
+ * has the `words` marked. `unknownFilters` are searched for as words, because messages contain such words too.
+ * @typedef {{ filters: string[], scope: string, spellings: string[], emoji: string[], words: string[], unknownFilters: string[], problem: string }} Query
  */
 
 /** Returns the local midnight at which a named day begins. A weekday means the most recent one. @param {string} name @param {number} now */
@@ -57,10 +59,11 @@ function translateName(talk, filter, value) {
   const typed = foldName(value);
   const bare = typed.replace(/^@/, '');
   const name = bare === 'me' && !talk.directory.hasAccount('me') ? talk.me : bare;
-  if (filter === 'from') return [`from:${name}`];
+  if (filter === 'in' && typed === 'all') return EVERYWHERE;
+  if (filter === 'from') return `from:${name}`;
   const isPerson = talk.chats.all.has(name) || (!talk.chats.all.has(`#${name}`) && talk.directory.hasAccount(name));
   const isWhole = filter === 'with' || /^[@#]/.test(typed) || isPerson;
-  return [`in:${isWhole ? '' : '#'}${name}`];
+  return `in:${isWhole ? '' : '#'}${isWhole && name === 'all' ? '@' : ''}${name}`;
 }
 
 /**
@@ -68,6 +71,7 @@ function translateName(talk, filter, value) {
  * @param {Store} talk @param {string} filter @param {string} value @param {number} now
  */
 function isValue(talk, filter, value, now) {
+  if (filter === 'has') return CONTENTS.includes(value.toLowerCase());
   if (!NAME_FILTERS.includes(filter)) return findDay(value.toLowerCase(), now) !== null;
   const name = foldName(value);
   return /^[@#]|^me$/.test(name) || talk.directory.hasAccount(name) || (filter === 'in' && talk.chats.all.has(`#${name}`));
@@ -76,7 +80,7 @@ function isValue(talk, filter, value, now) {
 /** Lists the ways in which the emoji of a text may be stored: as themselves, or by a name, which the server indexes as words. @param {string} text */
 function listSpellings(text) {
   let spellings = [text];
-  for (const emoji of new Set(text.match(PICTOGRAPH))) {
+  for (const emoji of new Set(text.match(PICTOGRAPH)?.sort())) {
     const names = [...EMOJI].filter(([, one]) => plain(one) === emoji).map(([name]) => ` ${name} `);
     spellings = spellings.flatMap((one) => [emoji, ...names].map((form) => one.replaceAll(emoji, form))).slice(0, SPELLINGS_MAX);
   }
@@ -85,7 +89,8 @@ function listSpellings(text) {
 
 /** @param {Store} talk @param {string} typed @param {number} now @returns {Query} */
 export function translateQuery(talk, typed, now) {
-  const filters = [];
+  /** @type {Set<string>} */
+  const wanted = new Set();
   const terms = [];
   let problem = '';
   const query = asText(typed);
@@ -100,21 +105,28 @@ export function translateQuery(talk, typed, now) {
       // With its colon, the server would take the word for a filter.
       terms.push(groups.filter);
       tokens.lastIndex -= value.length;
+    } else if (filter === 'has') {
+      if (CONTENTS.includes(value.toLowerCase())) wanted.add(`has:${value.toLowerCase()}`);
+      else terms.push(token);
     } else if (NAME_FILTERS.includes(filter)) {
       if (!value) problem = `Type a name after ${filter}:`;
-      filters.push(...translateName(talk, filter, value));
+      wanted.add(translateName(talk, filter, value));
     } else {
       const bounds = translateTime(filter, value, now);
       if (!bounds) problem = `After ${filter}: type today, yesterday, a weekday, or a date as YYYY-MM-DD.`;
-      filters.push(...(bounds ?? []));
+      bounds?.forEach((bound) => wanted.add(bound));
     }
   }
-  const text = plain(withEmoji(terms.join(' '))) + (PREFIX.test(terms.at(-1) ?? '') ? '*' : '');
+  const filters = [...wanted].filter((filter) => filter !== EVERYWHERE);
+  // The server would take the last of two.
+  const kinds = filters.flatMap((filter) => filter.match(/^(?!has:)\w+/)?.[0] ?? []);
+  if (new Set(kinds).size < kinds.length) problem ||= 'A search can have only one sender, one chat and one period.';
+  const text = plain(withEmoji(terms.map((term) => (PREFIX.test(term) ? `${term}*` : term)).join(' ')));
   const emoji = [...(text.match(PICTOGRAPH) ?? [])];
   const words = [...(text.match(/[\p{L}\p{N}]+/gu) ?? []), ...emoji];
   if (!words.length && !filters.length && !/\p{Regional_Indicator}/u.test(text))
     problem ||= 'Type a word to search for. Punctuation is ignored.';
-  const isNarrow = Boolean(text) || filters.some((filter) => /^(from|in):/.test(filter));
+  const scope = kinds.includes('in') ? '' : EVERYWHERE;
   const unknownFilters = [...new Set(terms.flatMap((term) => withEmoji(term).match(FILTER_LIKE)?.[0] ?? []))];
-  return { filters, unknownFilters, spellings: listSpellings(text), emoji, words, isNarrow, problem };
+  return { filters, unknownFilters, spellings: listSpellings(text), emoji, words, scope, problem };
 }
