@@ -47,6 +47,12 @@ fn the_web_client_supports_everyday_use_by_a_team() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn the_web_client_has_stars_quotes_and_a_search_of_all_public_rooms() {
+    browse("chat/everyday.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_sends_and_shows_pictures_and_files() {
     browse("chat/files.mjs");
 }

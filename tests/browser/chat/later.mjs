@@ -81,5 +81,9 @@ test('a saved message is listed on all devices until it is done or cannot be rea
   await until('the reminder is read', async () => (await ann.lines('chats')).some((one) => /^chat\|@pager\|(\d+)\|[^|]+\|\1\|0/.test(one)));
   await laptop.reload();
   await laptop.locator('#log .text', { hasText: 'Reminder:' }).waitFor();
+  const quote = laptop.locator('#log .linked-text', { hasText: 'Call the bank' });
+  await quote.waitFor();
   await look(laptop, 'pager');
+  await quote.click();
+  await laptop.getByPlaceholder('Message ann').waitFor();
 });

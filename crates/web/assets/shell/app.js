@@ -38,6 +38,8 @@ import { setUpRows } from './message-list.js';
 import { setUpOutboxBar } from './outbox-bar.js';
 import { setUpPanels } from './panels.js';
 import { Pane } from '../widgets/panes.js';
+import { setUpQuotes } from '../widgets/quotes.js';
+import { readMessageLink } from '../store/text/message-links.js';
 import { setUpRouter } from './router.js';
 import { setUpSearch } from './search-results.js';
 import { setUpSide } from './sidebar.js';
@@ -90,6 +92,8 @@ export function setUpApp(talk, connection, changed) {
   const { draw: drawSide, tick: tickSide, find, forget, listChats } = setUpSide(talk, acts, search.start);
   setUpCatchUpKeys(talk, acts, activity.show, listChats);
   const preview = setUpPreview(talk, acts, router.route);
+  const listSites = () => [...link.doors, ...keep.get('sites', [])];
+  const drawQuotes = setUpQuotes(talk, listSites);
   const drawPanels = setUpPanels(talk, acts);
   const drawPins = setUpPins(talk, acts, (gallery, item) => files.show(gallery, item));
   const drawAdmin = setUpAdmin(talk, acts);
@@ -203,6 +207,7 @@ export function setUpApp(talk, connection, changed) {
     search.draw();
     activity.draw();
     preview.draw();
+    drawQuotes();
     if (open) drawChatHeader(talk);
     drawThread();
     // This shows or hides the message fields, which measure themselves.
@@ -355,10 +360,14 @@ export function setUpApp(talk, connection, changed) {
   function followLink(event) {
     const { href = '' } = /** @type {Partial<HTMLAnchorElement>} */ (around(event, '[href]') ?? {});
     const [page, chat] = href.split('#');
-    if (chat?.includes('/') && [...link.doors, ...keep.get('sites', [])].includes(page.replace(/\/$/, ''))) {
+    if (chat?.includes('/') && listSites().includes(page.replace(/\/$/, ''))) {
       event.preventDefault();
       if (chat.startsWith('/')) return location.assign(`#${chat}`);
-      return go(nameIn(`#${chat}`), messageIn(chat));
+      // The link to a direct message names the chat as its writer sees it.
+      const target = readMessageLink(href, listSites);
+      const line = target && talk.quotes.find(target);
+      if (line && line.to.startsWith('#') && !talk.chats.get(line.to)) return location.assign(talk.quotes.addressOf(line));
+      return go(line ? chatOf(line, talk.me) : nameIn(`#${chat}`), messageIn(chat));
     }
     const target = around(event, '[href^="#"]:not([href^="#/"])');
     const room = asName(`${target?.textContent}`);

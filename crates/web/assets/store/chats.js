@@ -79,6 +79,7 @@ export class Chats {
     this.listed.delete(name);
     this.doubt();
     talk.logs.drop(name);
+    talk.quotes.drop(name);
     talk.onChatGone(name);
     talk.activity.drop(({ chat }) => chat === name);
     talk.problem ||= why;
@@ -135,6 +136,7 @@ export class Chats {
       if (this.isListed && hasNewRoom) {
         talk.directory.fetchArchived();
         talk.stars.fetch();
+        talk.quotes.expire();
       }
       this.listed = new Set(fresh.keys());
       if (!this.isListed) Object.assign(talk.alerts, { floor: this.newest, covered: this.listed });

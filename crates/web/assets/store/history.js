@@ -116,6 +116,7 @@ export class Logs {
     amend(this.talk.keep, ids, text);
     this.talk.onAmended(ids, text);
     this.talk.activity.amend(ids, text);
+    this.talk.quotes.amend(ids, text);
   }
 
   /**

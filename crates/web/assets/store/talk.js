@@ -24,6 +24,7 @@ import { People } from './people/people.js';
 import { Presence } from './presence.js';
 import { Profile } from './people/profile.js';
 import { CUT_OFF, Requests } from '../connection/requests.js';
+import { Quotes } from './quotes.js';
 import { Search } from './search.js';
 import { Stars } from './stars.js';
 import { Threads } from './threads.js';
@@ -56,6 +57,7 @@ typing = new Typing(this);
   groups = new Groups(this);
   profile = new Profile(this);
   stars = new Stars(this);
+  quotes = new Quotes(this);
   /** @type {Attachment[]} */
   attachments = [];
 
@@ -191,6 +193,7 @@ typing = new Typing(this);
     this.outbox.pump();
     if (!hasAskedForChats) this.fetchChats();
     this.logs.check(true);
+    this.quotes.expire();
     this.activity.sendSeen();
     this.activity.check();
     this.onEventsMissed();
@@ -225,6 +228,7 @@ typing = new Typing(this);
 this.unreadMarks.fetch();
 this.directory.fetchArchived();
       this.stars.fetch();
+      this.quotes.expire();
       this.chats.list();
       this.activity.check();
       this.onEventsMissed();
@@ -262,6 +266,7 @@ this.typing.tick();
     this.groups.tick();
     this.traits.tick();
     this.people.tick();
+    this.quotes.tick();
     this.onTick();
   }
 

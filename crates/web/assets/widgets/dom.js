@@ -5,6 +5,7 @@ import { avatar } from './avatar.js';
 import { copyButton } from './copy-button.js';
 import { icon } from './icons.js';
 import { drawName } from './person-name.js';
+import { makeQuotes } from './quotes.js';
 import { isFromBot } from '../store/text/bots.js';
 import { highlightMentions } from '../store/text/mention-highlights.js';
 import { directionOf } from '../store/text/direction.js';
@@ -249,7 +250,7 @@ export function updateItem(node, item, me, showFile, card) {
   // What was unfolded or selected stays so, unless the text changed.
   const isSame = node.item?.text === text && !node.item.isIncident && node.item.gist === gist && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}` && `${node.item.everyone}` === `${item.everyone}`
     && JSON.stringify(node.item.titles) === JSON.stringify(item.titles);
-  const makeText = () => (gist ? [folded(gist, () => body(item, me))] : body(item, me));
+  const makeText = () => (gist ? [folded(gist, () => body(item, me))] : [...body(item, me), ...makeQuotes(item)]);
   const same = card ? [card] : isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|pinmark|savedmark/.test(className)) : file?.name === text ? [] : makeText();
   const [focused] = /** @type {HTMLButtonElement[] & Row[]} */ (all('button:focus', content));
   content.replaceChildren(

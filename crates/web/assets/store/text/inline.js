@@ -4,7 +4,7 @@
 // Code is found first, and nothing is looked for inside it. Emphasis ends at the next mark of its kind or not at all, so it nests at most
 // three deep, and no part of a text is searched twice for one mark.
 
-import { addressOf } from '../../connection/wire.js';
+import { addressOf, messageIn, nameIn, unturned } from '../../connection/wire.js';
 import { ALERT_STATE } from './alerts.js';
 import { withEmoji } from './emoji.js';
 import { findCode, maskCode } from './fences.js';
@@ -13,9 +13,11 @@ import { isUndisguised, readAddress, trimPunctuation } from './links.js';
 import { CJK_PUNCTUATION, UNSPACED } from './scripts.js';
 
 const WORD_START = String.raw`(?<=^|[\s,([{"'${CJK_PUNCTUATION}])`;
+/** A link to one of this cluster's messages that names no site, such as `/#ops/61`. */
+const MESSAGE_LINK = String.raw`/#[^\s/\x60]{1,200}/\d{1,15}(?![\p{L}\p{N}/])`;
 /** What can begin markup. */
 const SIGN = new RegExp(
-  String.raw`[\x60*_~[]|[hH][tT]{2}[pP][sS]?://|${WORD_START}(?:[wW]{3}\.|#[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*)|${ALERT_STATE.source}`,
+  String.raw`[\x60*_~[]|[hH][tT]{2}[pP][sS]?://|${WORD_START}(?:[wW]{3}\.|${MESSAGE_LINK}|#[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*)|${ALERT_STATE.source}`,
   'gu',
 );
 /** Korean has spaces before its words, but attaches particles to their ends. */
@@ -101,6 +103,14 @@ function readRoom(word) {
   return { length: room.length, part: NUMBER.test(room) ? undefined : { tag: 'a', link: addressOf(room), inside: [room] } };
 }
 
+/** @param {string} word @returns {Markup} */
+function readLinkWithoutSite(word) {
+  const address = word.slice(1);
+  const link = addressOf(nameIn(address), messageIn(address));
+  const isValid = nameIn(address) && messageIn(address) && unturned(word) === word;
+  return { length: word.length, part: isValid ? { tag: 'a', link, inside: [hidden('/'), address] } : undefined };
+}
+
 /**
  * Reads the markup of a text. In one that `keepsLayout`, every character stays visible, so it gets only links and the states of alerts.
  * @param {string} text @returns {Part[]}
@@ -114,6 +124,7 @@ export function readInline(text, keepsLayout = false) {
   /** @param {string} sign @param {number} at @returns {Markup | undefined} */
   function readMarkup(sign, at) {
     if (/^[hw]/i.test(sign)) return readLink(masked, at, isStarOpen);
+    if (sign[0] === '/') return readLinkWithoutSite(sign);
     if (/^[A-Z]/.test(sign)) return { length: sign.length, part: { tag: 'strong', look: sign.toLowerCase(), inside: [sign] } };
     if (keepsLayout) return undefined;
     if (sign === '[') return readLabelledLink(text, masked, at);
