@@ -53,6 +53,12 @@ fn the_web_client_has_stars_quotes_and_a_search_of_all_public_rooms() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_monday_morning_with_many_rooms_and_faces_is_accessible() {
+    browse("chat/monday-morning.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_sends_and_shows_pictures_and_files() {
     browse("chat/files.mjs");
 }
