@@ -249,6 +249,8 @@ features! {
     Callers = 20,
     /// A `set` that changes nothing causes no event.
     UnchangedSettings = 20,
+    /// A person can mention whoever is on call, and the members of a room. A handoff links the unanswered questions.
+    TeamMentions = 20,
 }
 
 #[cfg(test)]

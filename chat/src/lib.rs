@@ -83,7 +83,8 @@ pub use reads::import_survey::{Fingerprint, HolderState, ImportSurvey, NameHolde
 pub use reads::imports::{ImportInquiry, ImportStatus};
 pub use reads::integrations::NamedIntegration;
 pub use reads::login::{Credential, LoggedIn};
-pub use reads::people::{AccountProfile, NamedLink, Pins, Traits, UnmatchedMention};
+pub use reads::mentions::UnmatchedMention;
+pub use reads::people::{AccountProfile, NamedLink, Pins, Traits};
 pub use reads::shown::ShownRanges;
 pub use reads::threads::{ThreadDetails, ThreadPage, ThreadSummary};
 pub use reads::undelivered::Undelivered;
@@ -171,6 +172,7 @@ pub use types::key::{BadKey, Key};
 pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken};
 pub use types::mention::Mentions;
 pub use types::mention::scripts::{is_cjk_punctuation, is_unspaced};
+pub use types::mention::teams::{ON_CALL, ON_CALL_PREFIX, OnCallMention};
 pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};
 pub use types::message_link::MessageLink;
 pub use types::name::{BadName, Name, PAGER};

@@ -28,6 +28,24 @@ pub const MENTION_NAMES_MAX: usize = 4;
 /// name needs a space or punctuation after it.
 pub const MENTION_UNSPACED_NAMES_MAX: usize = 12;
 
+/// The maximum number of people whom one message reaches as members of the rooms that it mentions.
+pub const TEAM_REACH_MAX: usize = 100;
+
+/// Clients ask before they send a message that reaches more people than this in that way.
+pub const TEAM_REACH_UNASKED_MAX: u64 = 10;
+
+/// The maximum number of memberships that are examined to find those people.
+pub const TEAM_MEMBERS_EXAMINED_MAX: usize = 1_000;
+
+/// The maximum number of names in one message that mean a person on call.
+pub const ON_CALL_MENTIONS_MAX: usize = 10;
+
+/// The maximum number of questions for its person on call that a room remembers.
+pub const QUESTIONS_MAX: usize = 100;
+
+/// The maximum number of those that a handoff links.
+pub const QUESTIONS_LINKED_MAX: usize = 10;
+
 /// The maximum length of a reaction to a message.
 pub const REACTION_BYTES_MAX: usize = 32;
 

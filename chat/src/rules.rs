@@ -35,6 +35,7 @@ pub(super) mod effect;
 pub(super) mod erasure;
 pub(super) mod forget;
 mod import;
+pub(crate) mod mentions;
 pub(crate) mod message_extras;
 pub(super) mod notices;
 pub(super) mod operator;

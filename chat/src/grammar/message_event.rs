@@ -23,6 +23,8 @@ pub enum EventDetail<'a> {
     Replied { to: MessageId },
     /// The message mentions the reader.
     Mentioned,
+    /// `@name` in the message has meant this person, who was on call.
+    OnCallMention { name: &'a str, person: &'a str },
     /// The message is a reply that is also meant for the whole room.
     Broadcast,
     /// The message is a new reply in a thread that the reader follows.
@@ -70,6 +72,7 @@ impl<'a> MessageEvent<'a> {
         let detail = match EventKind::from_token(what)? {
             EventKind::Replied => EventDetail::Replied { to: Plain::read(from)? },
             EventKind::Mentioned => EventDetail::Mentioned,
+            EventKind::OnCallMention => EventDetail::OnCallMention { name: from.word()?, person: from.word()? },
             EventKind::Broadcast => EventDetail::Broadcast,
             EventKind::Followed => EventDetail::Followed,
             EventKind::File => EventDetail::File { bytes: Plain::read(from)?, media_type: from.word()?, name: from.0? },
@@ -89,6 +92,7 @@ impl<'a> MessageEvent<'a> {
         match self.detail {
             EventDetail::Replied { .. } => EventKind::Replied,
             EventDetail::Mentioned => EventKind::Mentioned,
+            EventDetail::OnCallMention { .. } => EventKind::OnCallMention,
             EventDetail::Broadcast => EventKind::Broadcast,
             EventDetail::Followed => EventKind::Followed,
             EventDetail::File { .. } => EventKind::File,
@@ -111,6 +115,7 @@ impl fmt::Display for MessageEvent<'_> {
             | EventDetail::Broadcast
             | EventDetail::Followed
             | EventDetail::Edited { text: None } => Ok(()),
+            EventDetail::OnCallMention { name, person } => write!(f, "|{name}|{person}"),
             EventDetail::Replied { to } => write!(f, "|{to}"),
             EventDetail::File { bytes, media_type, name } => write!(f, "|{bytes}|{media_type}|{name}"),
             EventDetail::Edited { text: Some(text) } => write!(f, "|{text}"),
@@ -135,6 +140,7 @@ mod tests {
         for (what, value, detail) in [
             ("replied", "7|5", EventDetail::Replied { to: MessageId(5) }),
             ("mentioned", "7", EventDetail::Mentioned),
+            ("oncall_mention", "7|oncall|ann", EventDetail::OnCallMention { name: "oncall", person: "ann" }),
             ("file", "7|9|image/png|a|b", EventDetail::File { bytes: 9, media_type: "image/png", name: "a|b" }),
             ("edited", "7", EventDetail::Edited { text: None }),
             ("edited", "7|a|b", EventDetail::Edited { text: Some("a|b") }),

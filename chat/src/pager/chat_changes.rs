@@ -10,6 +10,7 @@ use crate::{
 };
 
 pub(crate) use super::callers::takes_callers;
+pub(crate) use super::schedule::questions::record as after_on_call_mention;
 
 pub fn after_join<S: Storage>(
     storage: &mut S,

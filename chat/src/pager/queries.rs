@@ -44,6 +44,10 @@ pub(crate) fn due<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Resu
     Ok(due_work(storage, room, now)?.map_or(Due::NoRoom, |work| Due::Work(Box::new(work))))
 }
 
+pub(crate) fn schedule_by_id<S: Storage>(storage: &S, room: AccountId) -> Result<Option<Box<Schedule>>, S::Error> {
+    storage.room(room)?.map(|_| schedule(storage, room).map(Box::new)).transpose()
+}
+
 pub(crate) fn rooms<S: Storage>(
     storage: &S,
     after: AccountId,

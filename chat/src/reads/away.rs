@@ -114,7 +114,7 @@ pub(super) fn recent<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Vec<R
                         }
                         mentioned.extend(&members[&to]);
                     }
-                    Fact::Mentioned(one) => mentioned.push(one),
+                    Fact::Mentioned(one) | Fact::MentionedAsMember(one) => mentioned.push(one),
                     Fact::Replied(original) if work < 2 * THREAD_WALK_MAX => {
                         let record = storage.thread_record(to, find_root(storage, original, &mut work)?)?;
                         mentioned.extend(record.into_iter().flat_map(|record| record.followers));

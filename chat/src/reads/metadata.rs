@@ -43,6 +43,7 @@ pub(super) fn render<S: Storage>(
             Fact::Mentioned(one) if *one != reader => {
                 !is_mine && storage.member(*one, reader)?.is_some_and(|member| member.joined < message.id.0)
             }
+            Fact::MentionedAsMember(one) => *one == reader,
             _ => true,
         };
         if is_for_reader {
@@ -83,7 +84,7 @@ impl Message {
         for fact in facts {
             let is_for_reader = match fact {
                 // A text can mention both `@all` and the reader by name. Only one line is written.
-                Fact::Mentioned(account) => {
+                Fact::Mentioned(account) | Fact::MentionedAsMember(account) => {
                     let is_first_mention = !is_mentioned && is_reader(*account);
                     is_mentioned |= is_first_mention;
                     is_first_mention
@@ -107,7 +108,10 @@ fn write_fact(message: &Message, chat: &Name, fact: &Fact, by: &Name, out: &mut 
     let (time, detail) = match fact {
         Fact::Replied(to) => (message.time, EventDetail::Replied { to: *to }),
         Fact::Broadcast => (message.time, EventDetail::Broadcast),
-        Fact::Mentioned(_) => (message.time, EventDetail::Mentioned),
+        Fact::Mentioned(_) | Fact::MentionedAsMember(_) => (message.time, EventDetail::Mentioned),
+        Fact::OnCall { name, person: Some(person) } => {
+            (message.time, EventDetail::OnCallMention { name: name.as_str(), person: person.as_str() })
+        }
         Fact::File(file) => {
             let media_type = file.kind.media_type();
             (message.time, EventDetail::File { bytes: file.bytes, media_type, name: file.name.as_str() })
@@ -120,7 +124,7 @@ fn write_fact(message: &Message, chat: &Name, fact: &Fact, by: &Name, out: &mut 
             return;
         }
         Fact::Pinned { time, .. } => (*time, EventDetail::Pinned),
-        Fact::Reacted { .. } => return,
+        Fact::OnCall { person: None, .. } | Fact::Reacted { .. } => return,
     };
     let event = MessageEvent { id, detail };
     write(event.kind(), time, &event.to_string());

@@ -25,6 +25,7 @@ pub(super) mod import_survey;
 pub(super) mod imports;
 pub(super) mod integrations;
 pub(super) mod login;
+pub(super) mod mentions;
 mod metadata;
 mod names;
 pub(super) mod people;

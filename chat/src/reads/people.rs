@@ -1,4 +1,4 @@
-//! The queries about profiles, pins, unmatched mentions and links.
+//! The queries about profiles, pins and links.
 //!
 //! The state has no clock. So these answers carry the stored times, and the caller decides what is paused or expired now.
 
@@ -7,14 +7,11 @@ use crate::requests::company::links::{is_linked, label_of};
 use crate::requests::pictures::{picture_hash, picture_parts};
 use crate::requests::rooms::members_set_topic;
 use crate::requests::rooms::membership::room_and_membership;
-use crate::requests::visible::{VisibleMessage, visible_message};
 use crate::rules::context::{OrRefused, Refused};
-use crate::rules::message_extras::resolve_mention;
-use crate::types::name::ALL;
 use crate::types::searchable::searchable;
 use crate::{
     Account, AccountId, ActivityRecord, CompanyLabel, ErrCode, FileHash, Link, LinkId, LinkPurpose, LinkState,
-    Mentions, MessageId, Millis, Name, OPERATOR, PasswordHash, Profile, Status, Storage, TicketHash,
+    MessageId, Millis, Name, OPERATOR, PasswordHash, Profile, Status, Storage, TicketHash,
 };
 
 /// The maximum number of accounts that one search query examines.
@@ -57,15 +54,6 @@ pub struct AccountProfile {
     pub picture: Option<FileHash>,
     /// Its status, which may have ended. Only a lookup by name reads it.
     pub status: Option<Status>,
-}
-
-/// An `@` name in a message that matches no one in the message's chat.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct UnmatchedMention {
-    /// The name.
-    pub name: Name,
-    /// Whether an account has that name, outside of the chat.
-    pub has_account: bool,
 }
 
 /// A link, with the names for the ids that it stores.
@@ -231,28 +219,4 @@ fn named_link<S: Storage>(storage: &S, viewer: AccountId, link: Link) -> Result<
         }
     }
     Ok(NamedLink { creator: name_of_actor(storage, link.creator)?, targets, link })
-}
-
-/// Finds the mentions that reach no one. It goes by membership, not by the stored mentions, which would reveal who blocks the sender.
-pub(super) fn unmatched<S: Storage>(
-    storage: &S,
-    account: AccountId,
-    id: MessageId,
-) -> OrRefused<Vec<UnmatchedMention>, S> {
-    let VisibleMessage { message, from, to } = &visible_message(storage, account, id)?;
-    let room = message.to.is_room().then_some(*to);
-    let mut found = Vec::new();
-    for names in Mentions::of(message.text.as_str()).iter() {
-        let mention = match resolve_mention(storage, names, room)? {
-            Some(id) if id == *to || id == *from || storage.member(*to, id)?.is_some() => continue,
-            Some(id) => storage.name_of(id)?.map(|name| UnmatchedMention { name, has_account: true }),
-            // In a direct chat, `@all` needs no warning: the only other reader is notified anyway.
-            None if names.iter().any(|name| name.as_str() == ALL) => continue,
-            None => Mentions::likeliest(names).map(|name| UnmatchedMention { name: name.clone(), has_account: false }),
-        };
-        if let Some(mention) = mention.filter(|mention| !found.contains(mention)) {
-            found.push(mention);
-        }
-    }
-    Ok(found)
 }

@@ -10,8 +10,8 @@ use bytes::Bytes;
 
 use super::batch::MessageBatch;
 use super::{
-    access, activity, away, chats, choices, devices, erasable, groups, history, integrations, login, metadata, names,
-    people, rooms, search, threads, top_level, undelivered, unpushed,
+    access, activity, away, chats, choices, devices, erasable, groups, history, integrations, login, mentions,
+    metadata, names, people, rooms, search, threads, top_level, undelivered, unpushed,
 };
 use crate::pager::direct_messages;
 use crate::pager::queries as pager;
@@ -106,7 +106,17 @@ reads! {
         "reply" => metadata::partner(storage, *account, *id, key.as_ref())?;
     /// Finds the `@` names in a message that match no one in its chat, in the order of the text.
     ListUnmatched { account: AccountId, id: MessageId } -> Vec<UnmatchedMention>,
-        "mentions" => people::unmatched(storage, *account, *id)?;
+        "mentions" => mentions::unmatched(storage, *account, *id)?;
+    /// Finds the rooms that a new message would mention, each with the number of further people whom it would reach.
+    CountReach { writer: Principal, room: Name, mentions: Mentions } -> Vec<(Name, u64)>,
+        "mentions" => mentions::reach(storage, writer, room, mentions)?;
+    /// Finds the names that mean a person on call in a new message, each with its room. There are none before
+    /// [`Feature::TeamMentions`], so no entry names such a person until all replicas can read that.
+    FindOnCallRooms { writer: Principal, to: Name, mentions: Mentions } -> Vec<(Name, AccountId)>,
+        "send" => mentions::on_call_rooms(storage, writer, to, mentions)?;
+    /// Reads the schedule of one of those rooms, unless it is gone. It checks no rights.
+    ReadScheduleById { room: AccountId } -> Option<Box<Schedule>>,
+        "send" => pager::schedule_by_id(storage, *room)?;
     /// Looks up the file attached to a message that the account can see.
     FindFile { account: AccountId, id: MessageId } -> File,
         "file" => metadata::file(storage, *account, *id)?;

@@ -8,7 +8,7 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::retention;
 use crate::{
     Account, AccountId, Effect, ErrCode, Feature, IdRange, Message, MessageExtras, MessageId, MessageIds, Name,
-    Outcome, PAGER, Principal, Quota, Refusal, Storage, Text,
+    Outcome, PAGER, Principal, Quota, Refusal, Storage, Text, split_field,
 };
 
 pub(super) const SEND: Op = Op {
@@ -42,10 +42,16 @@ pub(super) const MENTIONS: Op = Op {
     name: "mentions",
     needs_login: true,
     kind: |_| OpKind::Read,
-    help: "mentions|id: the @names in the message that match no one in its chat",
-    examples: &["mentions|7"],
-    reply: ReplyShape::Pages(&["unmatched"]),
-    read: |args| id(args).map(Request::Mentions),
+    help: "mentions|id: the @names in the message that match no one in its chat; mentions|#room|text: how many \
+           people the text would reach there through the rooms that it mentions",
+    examples: &["mentions|7", "mentions|#ops|@dev hello"],
+    reply: ReplyShape::Pages(&["unmatched", "reaches"]),
+    read: |args| match split_field(args) {
+        Some((room, text)) if room.starts_with('#') => {
+            Ok(Request::MentionReach { room: Name::fold_room(room)?, text: Text::new(required(text, "text")?)? })
+        }
+        _ => id(args).map(Request::Mentions),
+    },
 };
 
 pub(super) const DELIVER: Op = Op {
@@ -97,7 +103,7 @@ pub(crate) fn send<S: Storage>(
     entry: &mut ApplyContext<'_>,
 ) -> OrRefused<Outcome, S> {
     let recipient = recipient(storage, from.id, to, text, entry.quota)?;
-    let facts = context.facts(storage, from, recipient)?;
+    let facts = context.facts_for(storage, from, recipient, &context.addressees(storage, from, recipient)?)?;
     let id = MessageId(entry.index);
     let time = entry.time;
     for (reader, other, name) in [(from.id, recipient, to), (recipient, from.id, &from.name)] {

@@ -193,6 +193,8 @@ pub enum Request {
     Pins(Name),
     /// `mentions` (op 47): lists the `@` names in a message that match no one.
     Mentions(MessageId),
+    /// `mentions` with a room and a text: counts the people whom it would reach through the rooms that it mentions.
+    MentionReach { room: Name, text: Text },
     /// `admin|invite`, `admin|reset` or `admin|welcome` (op 48), which becomes [`Change::NewLink`] once a token has been drawn.
     CreateLink(LinkRequest),
     /// `admin|links` (op 48): lists the valid links.

@@ -7,6 +7,7 @@
 //! bob#12|4                           delete
 //! bob#12|@k1|%9f86d0… 66 image/png a.png|5|#ops|a.png     send with a file: hash, length, type and name
 //! bob#12|@k1|5|alice|hi              send, under a key
+//! bob#12|&oncall|^oncall>7>9|5|#ops|@oncall hi      send with mentions, while account 9 is on call in room 7
 //! bob#12|8|70,77                      erase
 //! bob#12|13|$argon2id$v=19$…          passwd, with the hash of the new password
 //! bob#12|9|77|70-74,77-77            ack of 77, marking what this connection had been shown
@@ -43,8 +44,8 @@ use crate::rules::notices::ActivityKind;
 use crate::types::import::IMPORT;
 use crate::{
     AccountChange, AccountId, AgreedTime, Change, CompanyEntry, Erasure, File, IdRange, ImportRecord, Key, LeaderEntry,
-    Mentions, MessageExtras, MessageId, MessageIds, Millis, Name, PasswordFingerprint, PasswordHash, PhoneEntry,
-    Pushed, ReadMark, Redemption, SubscriptionId, Text, TicketHash, split_field,
+    Mentions, MessageExtras, MessageId, MessageIds, Millis, Name, OnCallMention, PasswordFingerprint, PasswordHash,
+    PhoneEntry, Pushed, ReadMark, Redemption, SubscriptionId, Text, TicketHash, split_field,
 };
 
 /// Replaces the principal in an operator's command. No principal equals it, because it has no `#`.
@@ -64,6 +65,9 @@ const FINGERPRINT_PREFIX: char = '?';
 
 /// The prefix of the field that lists the names that a text mentions.
 const MENTIONS: char = '&';
+
+/// The prefix of the field that says who is on call for those names.
+const ON_CALL: char = '^';
 
 /// The prefix of the field that describes the file of a message.
 const FILE: char = '%';
@@ -180,11 +184,15 @@ impl fmt::Display for Command {
                 f.write_char('|')?;
             }
         }
-        if let Command::Send { to, text, context: MessageExtras { mentions, replies_to, is_broadcast, file }, .. } =
-            self
-        {
+        if let Command::Send { to, text, context, .. } = self {
+            let MessageExtras { mentions, on_call, replies_to, is_broadcast, file } = context;
             if !mentions.is_empty() {
                 write!(f, "{MENTIONS}{mentions}|")?;
+            }
+            if !on_call.is_empty() {
+                f.write_char(ON_CALL)?;
+                OnCallMention::write_list(on_call, f)?;
+                f.write_char('|')?;
             }
             // The leader looks for the recipient, as in a `send`.
             if let Some(id) = replies_to {
@@ -222,6 +230,7 @@ impl Command {
         let principal = Principal::parse(principal)?;
         let (password_fingerprint, request) = marked(request, FINGERPRINT_PREFIX, PasswordFingerprint::parse)?;
         let (mentions, request) = marked(request, MENTIONS, Mentions::parse)?;
+        let (on_call, request) = marked(request, ON_CALL, OnCallMention::parse_list)?;
         let (file, request) = marked(request, FILE, |file| File::parse(file).map(Box::new))?;
         let (op, args) = split_field(request).unwrap_or((request, ""));
         Some(match (op, key) {
@@ -244,13 +253,14 @@ impl Command {
                 let text = Text::new(text).ok()?;
                 let context = MessageExtras {
                     mentions: mentions.unwrap_or_default(),
+                    on_call: on_call.unwrap_or_default(),
                     replies_to,
                     is_broadcast: op == BROADCAST,
                     file,
                 };
                 Command::Send { principal, key, to, text, context }
             }
-            _ if mentions.is_some() || file.is_some() => return None,
+            _ if mentions.is_some() || on_call.is_some() || file.is_some() => return None,
             (ERASE, key) => Command::Erase { principal, key, ids: parse_ids(args)? },
             (ACK, key) => {
                 let (id, ranges) = split_field(args)?;
@@ -486,7 +496,7 @@ fn write_file(file: Option<&File>, out: &mut impl Write) -> fmt::Result {
 #[inline]
 pub(crate) fn op_of(command_line: &str) -> Option<(bool, &str, &str)> {
     let (principal, mut request) = split_field(command_line)?;
-    while request.starts_with(['@', FINGERPRINT_PREFIX, MENTIONS, FILE]) {
+    while request.starts_with(['@', FINGERPRINT_PREFIX, MENTIONS, ON_CALL, FILE]) {
         (_, request) = split_field(request)?;
     }
     let (op, args) = split_field(request).unwrap_or((request, ""));

@@ -33,6 +33,7 @@ mod room_lifetimes;
 mod rooms;
 mod safeguards;
 mod script;
+mod team_mentions;
 mod threads;
 mod unread_and_typing;
 use crate::{HistoryPage, IdRange, Key, MapStorage, Name, Password, PasswordHash, Principal};

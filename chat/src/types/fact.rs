@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::grammar::code::tokens;
 use crate::grammar::control::has_control;
 use crate::limits::REACTION_BYTES_MAX;
-use crate::{AccountId, ErrCode, File, IncidentEvent, MessageId, Millis, PageResult, Refusal};
+use crate::{AccountId, ErrCode, File, IncidentEvent, MessageId, Millis, Name, PageResult, Refusal};
 
 /// A piece of metadata about a message. Facts are shown in the order of these variants.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,6 +17,15 @@ pub enum Fact {
     Broadcast,
     /// The message mentions this account, or all members of this room.
     Mentioned(AccountId),
+    /// The message mentions a room of which this account is a member. That makes it no follower.
+    MentionedAsMember(AccountId),
+    /// The message mentions whoever was on call in a room.
+    OnCall {
+        /// The name after the `@`.
+        name: Name,
+        /// Who that was, or `None` if that person could not read the message.
+        person: Option<Name>,
+    },
     /// The message has this file attached.
     File(File),
     /// The message was last edited at this time.
@@ -52,6 +61,17 @@ pub enum Fact {
         /// The emoji or word.
         reaction: Reaction,
     },
+}
+
+impl Fact {
+    /// Returns the account that this fact mentions in any way, or the room for `@all`.
+    #[inline]
+    pub fn mentioned(&self) -> Option<AccountId> {
+        match self {
+            Self::Mentioned(account) | Self::MentionedAsMember(account) => Some(*account),
+            _ => None,
+        }
+    }
 }
 
 /// All metadata of one message: what it replies to, its mentions, its file, its last edit, its events as an incident, and its reactions.

@@ -7,6 +7,7 @@
 
 mod prose;
 pub(crate) mod scripts;
+pub(crate) mod teams;
 
 use std::fmt;
 
@@ -143,6 +144,7 @@ fn names(text: &str, effort: &mut WorkBudget) -> Vec<Name> {
     let mut word_ends = 0;
     let mut letter_ends = 0;
     let mut needs_tables = false;
+    let mut after_longest = "";
     for (at, char) in text.char_indices() {
         let (typed, rest) = text.split_at(at + char.len_utf8());
         let is_in_word = typed.len() <= longest && !char.is_whitespace() && char != '|' && !is_cjk_punctuation(char);
@@ -161,11 +163,19 @@ fn names(text: &str, effort: &mut WorkBudget) -> Vec<Name> {
         if !effort.charge(FOLD + work) {
             break;
         }
-        if needs_tables || typed.is_ascii() {
-            names.extend(Name::fold_for_lookup(typed));
+        let name = if needs_tables || typed.is_ascii() {
+            Name::fold_for_lookup(typed)
         } else {
-            names.extend(Name::from_log(&typed.to_ascii_lowercase()).ok());
+            Name::from_log(&typed.to_ascii_lowercase()).ok()
+        };
+        if let Some(name) = name {
+            names.push(name);
+            after_longest = rest;
         }
+    }
+    // The rules must see that a slash follows, even if the rest of the path is too long for a name.
+    if let Some(longest) = names.last().filter(|name| after_longest.starts_with('/') && !name.as_str().contains('/')) {
+        names.extend(Name::from_log(&format!("{longest}/")).ok());
     }
     names.reverse();
     if let Some(alias) = names.iter().position(Name::is_alias_of_all)

@@ -155,6 +155,8 @@ tokens! {
         Replied = "replied",
         /// The message `value` mentions the reader.
         Mentioned = "mentioned",
+        /// The message mentions a person on call. `value` is its id, the name after the `@`, and the person.
+        OnCallMention = "oncall_mention",
         /// The reply `value` is also meant for the whole room.
         Broadcast = "broadcast",
         /// The message `value` is a new reply in a thread that the reader follows.

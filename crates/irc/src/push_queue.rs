@@ -137,7 +137,10 @@ impl PushQueue {
     pub(crate) fn add_event(&mut self, event: ChatEvent) {
         // These describe the message that follows. If that is skipped, the history repeats them. Typing can be dropped.
         if self.bytes >= MESSAGE_BYTES_MAX
-            && matches!(event.what.as_str(), "replied" | "broadcast" | "mentioned" | "file" | "typing")
+            && matches!(
+                event.what.as_str(),
+                "replied" | "broadcast" | "mentioned" | "oncall_mention" | "file" | "typing"
+            )
         {
             return;
         }

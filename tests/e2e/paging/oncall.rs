@@ -8,6 +8,7 @@ mod duty;
 mod failures;
 mod heartbeats;
 mod incidents;
+mod mentions;
 mod refusals;
 mod rotations;
 mod steps;

@@ -8,7 +8,7 @@
 use std::fmt;
 
 use super::reviews::UnannouncedChanges;
-use super::{duty_records, rosters, targets};
+use super::{duty_records, questions, rosters, targets};
 use crate::grammar::code::tokens;
 use crate::grammar::notice_time::to_the_minute;
 use crate::grammar::number;
@@ -132,6 +132,7 @@ impl Handoff {
         if is_handoff {
             lines = self.describe(storage, room.id, &duty)?;
             lines.retain(|line| !is_brief || line != NO_INCIDENTS);
+            lines.extend(questions::hand_over(storage, entry.index, room.id, self.account)?);
             lines.extend(self.warning.as_ref().map(|warning| format!("Warning: {warning}.")));
         }
         if let Some(news) = &self.news {

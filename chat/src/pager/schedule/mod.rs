@@ -11,6 +11,7 @@ pub(super) mod holds;
 pub(super) mod hours;
 pub(super) mod ops;
 pub(super) mod queries;
+pub(super) mod questions;
 mod reviews;
 pub(super) mod room_schedule;
 pub(super) mod rosters;

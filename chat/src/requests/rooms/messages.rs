@@ -29,8 +29,10 @@ impl ApplyContext<'_> {
         context: &MessageExtras,
     ) -> OrRefused<Outcome, S> {
         let room = room_for_message(storage, me.id, to)?;
-        let mut facts = context.facts(storage, me, room.id)?;
-        self.add_reply(storage, me, &room, context, &mut facts)?;
+        let addressees = context.addressees(storage, me, room.id)?;
+        let mut facts = context.facts_for(storage, me, room.id, &addressees)?;
+        self.add_reply(storage, me, &room, context, &addressees, &mut facts)?;
+        chat_changes::after_on_call_mention(storage, MessageId(self.index), me.id, &room, &context.on_call)?;
         self.store_room_message(storage, me, room, text, facts)?;
         Ok(Outcome::Sent { id: MessageId(self.index), online: true, time: self.time })
     }

@@ -18,6 +18,7 @@ use crate::requests::choices::has_blocked;
 use crate::requests::numbers;
 use crate::requests::visible::Reach;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
+use crate::rules::message_extras::Addressees;
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
     AccountId, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage, IncidentEvent, ItemCause, ItemRecord,
@@ -173,6 +174,7 @@ impl ApplyContext<'_> {
         me: &Principal,
         room: &Room,
         extras: &MessageExtras,
+        Addressees { named, members, .. }: &Addressees,
         facts: &mut Vec<Fact>,
     ) -> Result<(), S::Error> {
         let Some(original) = extras.replies_to.filter(|_| storage.has_feature(Feature::Followers)) else {
@@ -190,8 +192,7 @@ impl ApplyContext<'_> {
         record.follow(me.id);
 
         let id = MessageId(self.index);
-        let named = extras.named(storage, Some(room.id))?;
-        let is_named = |account| named.contains(&account) || named.contains(&room.id);
+        let is_named = |account| named.contains(&account) || named.contains(&room.id) || members.contains(&account);
         let item = |cause| ItemRecord { id, to: room.id, cause, is_seen: false };
         for account in involved(facts, room.id) {
             if named.contains(&account) {

@@ -224,8 +224,14 @@ fn any_command() -> impl Strategy<Value = Command> {
             .prop_map(|(principal, key, to, text, mentioning, replies_to, file)| {
                 let file = file.filter(|name| name != "." && name != "..").map(|name| file_called(&name));
                 let is_broadcast = replies_to.is_some_and(|id| id.0.is_multiple_of(2));
+                let on_call = |room| crate::OnCallMention {
+                    name: principal.name.clone(),
+                    room: AccountId(room as u64),
+                    account: principal.id,
+                };
                 let context = MessageExtras {
                     mentions: Mentions::of(&mentioning),
+                    on_call: (0..mentioning.len() % 3).map(on_call).collect(),
                     replies_to,
                     is_broadcast,
                     file: file.map(Box::new),

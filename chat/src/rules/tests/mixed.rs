@@ -220,6 +220,7 @@ impl Run {
             | Request::Whois(_)
             | Request::Profile
             | Request::Mentions(_)
+            | Request::MentionReach { .. }
             | Request::Threads { .. }
             | Request::Integrations { .. }
             | Request::Groups

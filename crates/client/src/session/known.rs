@@ -15,7 +15,9 @@ impl ChatEvent {
     /// Returns whether this event could be the metadata of an old message in a reply. Any other event is live.
     fn may_be_old(&self) -> bool {
         match self.what.as_str() {
-            "replied" | "broadcast" | "file" | "mentioned" | "reacted" | "pinned" | "created" => true,
+            "replied" | "broadcast" | "file" | "mentioned" | "oncall_mention" | "reacted" | "pinned" | "created" => {
+                true
+            }
             "edited" => self.about_message().is_some_and(|event| event.detail == EventDetail::Edited { text: None }),
             _ => false,
         }
@@ -34,6 +36,7 @@ impl ChatEvent {
             | EventDetail::Broadcast
             | EventDetail::File { .. }
             | EventDetail::Mentioned
+            | EventDetail::OnCallMention { .. }
             | EventDetail::Pinned => true,
             EventDetail::Edited { text } => text.is_none(),
             EventDetail::Reacted { .. } => self.time == time,

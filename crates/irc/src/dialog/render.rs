@@ -24,6 +24,8 @@ const EDIT_SIGN: &str = "* ";
 pub(super) struct MessageMetadata {
     pub(super) replies_to: Option<String>,
     mentions_me: bool,
+    /// What follows the text to say who was on call, such as ` (@oncall is anna)`.
+    on_call: String,
     /// The size in bytes and the name of the attached file, if any.
     file: Option<(u64, String)>,
     /// For an incident in a history that nobody has answered, the result of its last page.
@@ -43,6 +45,14 @@ pub(super) fn record_metadata(metadata: &mut BTreeMap<MessageId, MessageMetadata
     match detail {
         EventDetail::Replied { to } => metadata.entry(id).or_default().replies_to = Some(to.to_string()),
         EventDetail::Mentioned => metadata.entry(id).or_default().mentions_me = true,
+        EventDetail::OnCallMention { name, person } => {
+            let note = format!(" (@{name} is {person})");
+            let notes = &mut metadata.entry(id).or_default().on_call;
+            // A reconnection can repeat an event.
+            if !notes.contains(&note) {
+                notes.push_str(&note);
+            }
+        }
         EventDetail::File { bytes, name, .. } => metadata.entry(id).or_default().file = Some((bytes, name.to_owned())),
         EventDetail::PageResult(_) => {
             let incident = metadata.entry(id).or_default();
@@ -85,7 +95,8 @@ impl Dialog {
         let Message { id, from, to, time, text } = message;
         let (command, is_action, text) = unprefixed(text);
         // IRC clients highlight the name. At the beginning of the line, it would command a bot.
-        let is_mention = metadata.mentions_me && to.starts_with('#') && !has_name(text, &self.me);
+        let is_named = || has_name(text, &self.me) || metadata.on_call.contains(&format!(" is {})", self.me));
+        let is_mention = metadata.mentions_me && to.starts_with('#') && !is_named();
         let mut text = match (&metadata.file, &self.web) {
             (None, Some(web)) if message.is_from_pager() && chat::reminder_link(text).is_some() => {
                 text.replacen("/#", &format!("{}/#", web.trim_end_matches('/')), 1).into()
@@ -97,6 +108,9 @@ impl Dialog {
                 format!("{before}{name} (a file, {}; open the page)", size(*bytes)).into()
             }
         };
+        if !metadata.on_call.is_empty() {
+            text.to_mut().push_str(&metadata.on_call);
+        }
         if is_mention {
             text.to_mut().extend([" (", &self.me, ")"]);
         }

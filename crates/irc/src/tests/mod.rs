@@ -307,6 +307,16 @@ fn texts_are_split_and_their_formatting_and_mentions_are_converted() {
 }
 
 #[test]
+fn a_message_ends_with_who_was_on_call() {
+    let mut rig = Rig::alice("batch");
+    rig.pushes("event|#ops|TIME|mentioned|bob|11");
+    rig.pushes("event|#ops|TIME|oncall_mention|bob|11|oncall|alice");
+    rig.pushes("event|#ops|TIME|oncall_mention|bob|11|oncall-db|cy");
+    rig.pushes("msg|11|bob|#ops|TIME|@oncall @oncall-db help");
+    assert_eq!(rig.lines(), [":bob PRIVMSG #ops :@oncall @oncall-db help (@oncall is alice) (@oncall-db is cy)"]);
+}
+
+#[test]
 fn connections_share_the_lines_of_a_message_only_if_they_are_the_same() {
     let mut rig = Rig::alice("batch");
     rig.pushes("msg|11|bob|#ops|TIME|one");

@@ -264,7 +264,12 @@ where
                     let who = self.survey.state.paged_name(*by)?.filter(|_| self.survey.includes(*by));
                     events.extend(who.map(|who| describe_event(*what, who.as_str(), *time, *result)));
                 }
-                Fact::Replied(_) | Fact::Broadcast | Fact::Mentioned(_) | Fact::Reacted { .. } => {}
+                Fact::Replied(_)
+                | Fact::Broadcast
+                | Fact::Mentioned(_)
+                | Fact::MentionedAsMember(_)
+                | Fact::OnCall { .. }
+                | Fact::Reacted { .. } => {}
             }
         }
         let mut exact = exact.map(str::to_owned);

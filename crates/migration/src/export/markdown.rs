@@ -70,7 +70,16 @@ fn details<S: Storage>(state: &S, id: MessageId) -> std::result::Result<Vec<Stri
                 lines.extend(name(*by)?.map(|who| describe_event(*what, &who, *time, *result)));
             }
             Fact::Pinned { by, time, .. } => lines.extend(name(*by)?.map(|who| format!("pinned by {who} at {time}"))),
-            Fact::Broadcast | Fact::Mentioned(_) | Fact::Edited(_) | Fact::Reacted { .. } => {}
+            Fact::OnCall { name, person } => {
+                lines.extend(
+                    person.iter().map(|who| format!("@{} was {}", inline(name.as_str()), inline(who.as_str()))),
+                );
+            }
+            Fact::Broadcast
+            | Fact::Mentioned(_)
+            | Fact::MentionedAsMember(_)
+            | Fact::Edited(_)
+            | Fact::Reacted { .. } => {}
         }
     }
     for (reaction, accounts) in facts.reactions() {

@@ -4,7 +4,7 @@ use plainsong_consensus::{Body, Entry};
 
 use super::apply::{ErrorOf, MachineStorage};
 use super::payload;
-use chat::{AccountChange, AccountId, Command, IdRange, Storage};
+use chat::{AccountChange, AccountId, Command, IdRange, LeaderEntry, LeaderRecord, Mentions, Name, Storage};
 
 /// Returns an upper bound for the number of messages that applying `entry` reads, changes or deletes. Its running time does not depend on
 /// the size of a mailbox.
@@ -31,7 +31,12 @@ pub fn affected_messages_max<S: MachineStorage>(storage: &S, entry: &Entry) -> R
             chat::limits::TICKETS_PER_ACCOUNT_MAX.max(chat::limits::LINK_ROOMS_MAX) as u64
         }
         Some(Command::RevokeLinks | Command::FirstAdminLink(_)) => chat::limits::STORED_LINKS_MAX as u64,
-        Some(Command::Send { context, .. }) if context.replies_to.is_some() => chat::limits::THREAD_WALK_MAX as u64,
+        Some(Command::Send { context, .. }) if context.replies_to.is_some() || !context.on_call.is_empty() => {
+            chat::limits::THREAD_WALK_MAX as u64
+        }
+        Some(Command::Send { to, context, .. }) if !context.mentions.is_empty() => {
+            examined_members_max(storage.chat(), &to, &context.mentions)?
+        }
         // A message to a room.
         Some(Command::Send { .. }) => 1,
         Some(Command::Import(record)) => record.step.rows().into(),
@@ -40,6 +45,10 @@ pub fn affected_messages_max<S: MachineStorage>(storage: &S, entry: &Entry) -> R
         Some(Command::OperatorErase(erasure)) => erasure.ids().len() as u64,
         Some(Command::Ack { principal, ranges, .. }) => marked(storage.chat(), principal.id, &ranges)?,
         Some(Command::ActivityRecord { accounts, .. }) => accounts.len() as u64,
+        // It reads the threads of the shift's questions.
+        Some(Command::Paging(LeaderEntry { record: LeaderRecord::Handoff(_), .. })) => {
+            chat::limits::THREAD_WALK_MAX as u64
+        }
         Some(Command::Paging(entry)) => entry.rows() as u64,
         Some(Command::Phone(entry)) => entry.rows() as u64,
         Some(Command::Tell(_)) => chat::limits::SAVED_MAX as u64,
@@ -52,6 +61,13 @@ pub fn affected_messages_max<S: MachineStorage>(storage: &S, entry: &Entry) -> R
             sum
         }
     })
+}
+
+/// Each name can mean a room, for which a message examines at most the members of its own room.
+fn examined_members_max<S: Storage>(storage: &S, to: &Name, mentions: &Mentions) -> Result<u64, S::Error> {
+    let room = storage.account_id(to)?.map_or(Ok(None), |id| storage.room(id))?;
+    let members = room.map_or(1, |room| room.members.saturating_mul(mentions.names() as u64));
+    Ok(members.min(chat::limits::TEAM_MEMBERS_EXAMINED_MAX as u64))
 }
 
 /// Returns the name of the request that `entry` comes from, for the operator's log.

@@ -11,7 +11,7 @@ use super::handlers::tickets::devices::{self, DeviceOwner};
 use super::handlers::tickets::{self, hash, push};
 use super::handlers::{
     activity, changes, codes, company, contacts, create, help, history, host_setup, integrations, links, login,
-    look_back, names, paging, people, rooms, schedule, shifts, status, threads, top_level, typing,
+    look_back, mentions, names, paging, people, rooms, schedule, shifts, status, threads, top_level, typing,
 };
 use super::jobs::JobResult;
 use super::messages::{RetryLater, SessionResponse, unknown};
@@ -125,7 +125,8 @@ impl SessionCore {
             Request::Whois(names) => self.start(|ctx| people::whois(ctx, names)),
             Request::Profile => self.start(|ctx| people::profile(ctx, account)),
             Request::Pins(room) => self.start(|ctx| history::pins(ctx, account, room)),
-            Request::Mentions(id) => self.start(|ctx| people::mentions(ctx, account, id)),
+            Request::Mentions(id) => self.start(|ctx| mentions::unmatched(ctx, account, id)),
+            Request::MentionReach { room, text } => self.start(|ctx| mentions::reach(ctx, me, room, text)),
             Request::Groups => self.start(|ctx| people::groups(ctx, account)),
             Request::Traits(names) => self.start(|ctx| people::traits(ctx, account, names)),
             Request::Newcomers { after } => self.start(|ctx| people::newcomers(ctx, account, after)),
@@ -179,6 +180,16 @@ impl SessionCore {
         if !self.next_line_is_blocked {
             self.open_barrier(key, 0, false);
             self.start(|ctx| handler(ctx, principal));
+        }
+        !self.next_line_is_blocked
+    }
+
+    /// Starts a `send` that may mention a person on call. Returns `false` if it must wait, like [`Self::begin_posted`].
+    pub(super) fn begin_on_call_message(&mut self, cost: usize, command: Command) -> bool {
+        self.next_line_is_blocked = !self.replies.is_empty();
+        if !self.next_line_is_blocked {
+            self.open_barrier(command.key().cloned(), cost, false);
+            self.start(|ctx| mentions::send(ctx, command));
         }
         !self.next_line_is_blocked
     }

@@ -1,9 +1,9 @@
 //! Decides when each request of a connection starts.
 //!
 //! There are two kinds of requests. *Writes* (`send`, `erase`, `ack`), and `ping`, start as they arrive,
-//! many at once. Their replies wait in [`Replies`] for earlier ones. All other requests read or change the connection's state. Each of them
-//! is a *barrier*: it starts when all earlier requests are answered, and later ones wait for it. So requests take effect in line order,
-//! even if the Replicator answers reads and writes in another order.
+//! many at once. Their replies wait in [`Replies`] for earlier ones. All other requests read or change the connection's state, and a
+//! `send` that mentions a person on call reads first. Each of them is a *barrier*: it starts when all earlier requests are answered, and
+//! later ones wait for it. So requests take effect in line order, even if the Replicator answers reads and writes in another order.
 //!
 //! A `create` or a `login` that does not end with `ok` logs the connection out. Otherwise the lines after it would take effect under the
 //! former account.
@@ -223,6 +223,9 @@ impl SessionCore {
             }
             _ => unreachable!("the request is a barrier, or was checked to need a login"),
         };
+        if matches!(&command, Command::Send { context, .. } if context.mentions.may_mean_on_call()) {
+            return self.begin_on_call_message(cost, command);
+        }
         match self.credit.verdict(self.replies.in_flight_bytes(), (cost + ENTRY_BYTES) as u64) {
             CreditDecision::Go => self.write(key.as_ref(), cost, command),
             CreditDecision::CheckFirst if self.replies.is_empty() => self.check_before_write(key, cost, command),

@@ -29,6 +29,7 @@ mod paging;
 mod people;
 mod pins;
 mod profiles;
+mod questions;
 mod reads;
 mod replies;
 mod retention;
@@ -241,6 +242,7 @@ pub struct Model {
     pub originals: BTreeMap<u64, u64>,
     edits: Edits,
     following: activity::Following,
+    questions: questions::Questions,
     /// How far an account has read its conversation with a name, since which id. Keyed by the first account with that name.
     reads: BTreeMap<(u64, u64), Vec<(u64, u64)>>,
     /// The number of messages that the retention has deleted.
@@ -322,6 +324,9 @@ impl Model {
         let view = if self.has_views { entry.term.0 } else { 0 };
         self.ids.push((view << INDEX_BITS) + entry.index.0);
         self.paging.has_format_20 |= entry.body.allows().is_some_and(|format| format >= Format(20));
+        if self.paging.has_format_20 {
+            self.questions.since.get_or_insert(self.ids[self.ids.len() - 1]);
+        }
         self.times.push(entry.time);
         let result = match &entry.body {
             Body::Noop | Body::Founding(_) | Body::Membership(_) | Body::Allow(_) => EntryResult::Nothing,
@@ -458,6 +463,10 @@ impl Model {
         };
         // Skips the list of names that the text mentions.
         let words = words.strip_prefix('&').and_then(|names| names.split_once('|')).map_or(words, |(_, words)| words);
+        let (on_call, words) = match words.strip_prefix('^').and_then(|people| people.split_once('|')) {
+            Some((people, words)) => (Some(people), words),
+            None => (None, words),
+        };
         // An attached file is skipped, too.
         let words = words.strip_prefix('%').and_then(|file| file.split_once('|')).map_or(words, |(_, words)| words);
         // The ranges of an ack are no part of the request.
@@ -543,6 +552,9 @@ impl Model {
             Some(("9", ack)) => self.ack((index, limits), id, key, ack, effect),
             _ => panic!("no such command: {command}"),
         };
+        if let (Some(people), Expected::Sent { .. }) = (on_call, &res) {
+            self.record_on_call(index, id, people);
+        }
         if let (Some(key), false) = (key, matches!(res, Expected::Refused(_) | Expected::Unfinished)) {
             let owner = self.accounts.get_mut(&id).expect("it lives");
             owner.keys.insert(key.to_owned(), (same.to_owned(), res.clone()));

@@ -70,6 +70,7 @@ impl World {
             80..85 => format!("heartbeat|{room}"),
             85..90 => format!("incidents|{room}"),
             90..93 => format!("history|{room}"),
+            96 | 97 => return self.draw_question(room),
             _ => return self.draw_subscription(),
         };
         // The second request has the same key, so it must change nothing.
@@ -117,6 +118,21 @@ impl World {
             (_, 1..8) => format!("monitor|{time}|{time}||{hook}resolve|{room}|{dedup}"),
             _ => format!("monitor|{time}|{time}||{hook}{severity}{alerts}trigger|{room}||{dedup}|down since {time}"),
         }]
+    }
+
+    /// Returns the lines of a question for a person on call, and of what may be the answer to an earlier one.
+    fn draw_question(&mut self, room: &str) -> Vec<String> {
+        self.sessions += 2;
+        let n = self.sessions;
+        let questions = self.checkers.model.rooms.all().filter(|message| message.text.contains("@oncall"));
+        let earlier = questions.last().map_or(1, |message| message.id);
+        let name = self.pick(&["oncall", "oncall", "oncall-ops", "oncall-dev"]);
+        let answer = match self.rng.u8(..4) {
+            0 => format!("react|{earlier}|ok"),
+            1 => format!("reply|{earlier}|x{} @{name}", n - 1),
+            _ => format!("mentions|{earlier}"),
+        };
+        vec![format!("send|{room}|x{n} @{name}"), answer]
     }
 
     /// Returns one of the incidents, or sometimes the id of any message in a room.

@@ -71,6 +71,10 @@ impl World {
             18..21 => vec![format!("unblock|{name}"), "block".to_owned()],
             21 => vec![format!("notify|{room}|{}", self.pick(&["all", "nothing", "default"]))],
             22 | 23 => vec![format!("mentions|{message}")],
+            42..45 => {
+                let text = format!("x{n} @{}", &self.draw_room()[1..]);
+                vec![format!("join|{room}"), format!("mentions|{room}|{text}"), format!("send|{room}|{text}")]
+            }
             24..27 => vec![self.pick(&["list", "who", "status", "rooms", "profile"]).to_owned()],
             27 | 28 => vec![format!("members|{room}")],
             29 if self.rng.bool() => vec![format!("end|{room}"), "rooms".to_owned()],

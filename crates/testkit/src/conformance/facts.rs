@@ -60,10 +60,12 @@ fn facts_go_with_their_message<S: Storage>(storage: &mut S) {
     let facts = [
         Fact::Replied(MessageId(3)),
         Fact::Mentioned(ann.id),
-        Fact::Mentioned(bob.id),
+        Fact::MentionedAsMember(bob.id),
         Fact::Edited(Millis(9)),
         reacted(7, bob.id, "b"),
         reacted(8, ann.id, "a"),
+        Fact::OnCall { name: name("oncall"), person: Some(bob.name.clone()) },
+        Fact::OnCall { name: name("oncall-db"), person: None },
     ];
     for fact in facts.iter().rev() {
         ok(storage.set_fact(MessageId(5), fact, true));
@@ -71,7 +73,7 @@ fn facts_go_with_their_message<S: Storage>(storage: &mut S) {
     assert_eq!(*ok(storage.facts(MessageId(5))), facts.iter().cloned().collect());
     ok(storage.set_fact(MessageId(5), &Fact::Edited(Millis(11)), true));
     ok(storage.set_fact(MessageId(5), &reacted(99, bob.id, "b"), false));
-    let left = [&facts[..3], &[Fact::Edited(Millis(11)), facts[5].clone()]].concat().into_iter().collect();
+    let left = [&facts[..3], &[Fact::Edited(Millis(11))], &facts[5..]].concat().into_iter().collect();
     assert_eq!(*ok(storage.facts(MessageId(5))), left, "one edit; and a reaction is found by its account");
     assert_eq!(ok(storage.facts(MessageId(6))).count(), 0);
     assert_eq!(

@@ -39,7 +39,7 @@ impl AllFacts {
     /// Returns the messages in `range` that mention the account, newest first.
     fn mentions(&self, account: AccountId, range: IdRange) -> impl Iterator<Item = MessageId> {
         let newer =
-            self.0.iter().rev().filter(move |(id, fact)| range.contains(*id) && *fact == Fact::Mentioned(account));
+            self.0.iter().rev().filter(move |(id, fact)| range.contains(*id) && fact.mentioned() == Some(account));
         newer.map(|(id, _)| *id)
     }
 

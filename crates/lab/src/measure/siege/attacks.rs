@@ -131,6 +131,7 @@ pub const ATTACKS: &[Attack] = &[
     beside_alerts("churn", accounts::churn),
     beside_alerts("devices", accounts::devices),
     beside_alerts("mentions", messages::mentions),
+    beside_alerts("team-mentions", messages::team_mentions),
     beside_alerts("reactions", messages::reactions),
     beside_alerts("find", messages::find),
     beside_alerts("chats", messages::chats),

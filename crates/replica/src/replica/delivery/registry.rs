@@ -16,8 +16,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use chat::{
-    AccountId, Audience, ByeCode, ConversationEvent, Effect, Fact, FormerTicket, MessageId, Name, Outcome, ReadMark,
-    TicketId,
+    AccountId, Audience, ByeCode, ConversationEvent, Effect, FormerTicket, MessageId, Name, Outcome, ReadMark, TicketId,
 };
 use foldhash::HashMap;
 
@@ -377,7 +376,7 @@ impl Registry {
                     let kind = PushKind::Seen;
                     let requester = self.requester(message.id);
                     let is_mentioned = |account: &AccountId| {
-                        let mentions = |one: AccountId| facts.contains(&Fact::Mentioned(one));
+                        let mentions = |one: AccountId| facts.iter().any(|fact| fact.mentioned() == Some(one));
                         *account != from && (mentions(*account) || mentions(room))
                     };
                     let (mentioned, others): (Vec<_>, Vec<_>) = members.into_iter().partition(is_mentioned);

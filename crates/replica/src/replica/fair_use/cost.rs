@@ -31,7 +31,8 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
         Command::Send { context, .. } => {
             let mentions = if context.mentions.is_empty() { 0 } else { MENTIONS + FEW_ROWS * context.mentions.names() };
             let followers = if context.replies_to.is_some() { MANY_ROWS } else { 0 };
-            message_pushes(readers.saturating_sub(1) as usize) + mentions + followers
+            let questions = MANY_ROWS * context.on_call.len();
+            message_pushes(readers.saturating_sub(1) as usize) + mentions + followers + questions
         }
         Command::Change { change, .. } => match change.cost() {
             Cost::Flat(_) => MANY_ROWS,

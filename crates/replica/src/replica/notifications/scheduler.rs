@@ -77,12 +77,8 @@ impl Scheduler {
                 if let Some(away) = self.away.as_ref().filter(|_| may_be_group(&message.to)) {
                     away.alert_group(&mut self.schedule, *room, now);
                 }
-                for fact in facts {
-                    if let Fact::Mentioned(account) = fact
-                        && account != room
-                    {
-                        self.alert_account(*account, *room, now);
-                    }
+                for account in facts.iter().filter_map(Fact::mentioned).filter(|account| account != room) {
+                    self.alert_account(account, *room, now);
                 }
             }
             _ => {}

@@ -111,10 +111,10 @@ pub async fn reply(
 ) -> HandlerResult {
     let key = ctx.key.clone();
     let to = ctx.read(reads::FindPartner { account: principal.id, id, key: key.clone() }).await?;
-    let context =
-        MessageExtras { mentions: Mentions::of(text.as_str()), replies_to: Some(id), is_broadcast, file: None };
-    let command = Command::Send { principal, key, to, text, context };
-    let outcome = ctx.write(command.clone()).await?;
+    let mentions = Mentions::of(text.as_str());
+    let context = MessageExtras { mentions, replies_to: Some(id), is_broadcast, ..MessageExtras::default() };
+    let mut command = Command::Send { principal, key, to, text, context };
+    let outcome = ctx.write_message(&mut command).await?;
     outcome.reply(&command).map(|reply| ctx.reply(&reply)).ok_or_else(|| unexpected_answer(&outcome))
 }
 
@@ -124,11 +124,11 @@ pub async fn posted_reply(ctx: HandlerContext, principal: Principal, reply: Post
     let mut mentions = Mentions::of(text.as_str());
     mentions.drop_aliases_of_all();
     let no_chat = if to.is_room() { ErrCode::NoSuchRoom } else { ErrCode::NoSuchUser };
-    let context = MessageExtras { mentions, replies_to: Some(original), is_broadcast, file: None };
-    let command = Command::Send { principal, key: ctx.key.clone(), to, text, context };
+    let context = MessageExtras { mentions, replies_to: Some(original), is_broadcast, ..MessageExtras::default() };
+    let mut command = Command::Send { principal, key: ctx.key.clone(), to, text, context };
     let outcome = match ctx.predict_outcome(command.clone()).await? {
         Some(outcome) => outcome,
-        None => ctx.write(command.clone()).await?,
+        None => ctx.write_message(&mut command).await?,
     };
     let reply = outcome.reply(&command).ok_or_else(|| unexpected_answer(&outcome))?;
     if matches!(&outcome, Outcome::Refused(refusal) if refusal.code == no_chat) {

@@ -45,8 +45,8 @@ pub async fn file(ctx: HandlerContext, principal: Principal, asked: FileRequest)
                 file: Some(Box::new(file.clone())),
                 ..MessageExtras::default()
             };
-            let command = message(principal, ctx.key.clone(), (to, text), extras);
-            let outcome = ctx.write(command.clone()).await?;
+            let mut command = message(principal, ctx.key.clone(), (to, text), extras);
+            let outcome = ctx.write_message(&mut command).await?;
             if matches!(outcome, Outcome::Sent { .. }) {
                 // Replicas that had it before may have forgotten it, and others may count now.
                 ctx.keep(&file, FileDurability::Quorum).await.map_err(|_| unknown())?;

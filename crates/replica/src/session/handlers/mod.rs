@@ -25,6 +25,7 @@ pub(super) mod lines;
 pub(super) mod links;
 pub(super) mod login;
 pub(super) mod look_back;
+pub(super) mod mentions;
 pub(super) mod names;
 mod operations;
 pub(super) mod paging;

@@ -1,11 +1,11 @@
-//! Handlers for `people`, `whois`, `traits`, `groups`, `admin|newcomers`, `profile` without arguments, and `mentions`.
+//! Handlers for `people`, `whois`, `traits`, `groups`, `admin|newcomers`, and `profile` without arguments.
 //!
 //! A list of people is read and printed in pages, so that a connection never holds all of it.
 
 use chat::limits::PEOPLE_MAX;
 use chat::{
-    AccountId, AccountProfile, DataLine, DisplayName, ErrCode, GroupSummary, MessageId, Millis, Name, ONLY_ADMINS,
-    OkLine, Person, Profile, Read, Refusal, Reply, Traits, reads,
+    AccountId, AccountProfile, DataLine, DisplayName, ErrCode, GroupSummary, Millis, Name, ONLY_ADMINS, OkLine, Person,
+    Profile, Read, Refusal, Reply, Traits, reads,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -150,14 +150,4 @@ pub async fn profile(ctx: HandlerContext, account: AccountId) -> HandlerResult {
         ctx.print_data(line);
     }
     Ok(ctx.done(OkLine::Profile { count: lines.len() as u64 }))
-}
-
-/// Handles `mentions`: lists the `@` names in the message `id` that match no one in its chat.
-pub async fn mentions(ctx: HandlerContext, account: AccountId, id: MessageId) -> HandlerResult {
-    ctx.needs_login();
-    let unmatched = ctx.read(reads::ListUnmatched { account, id }).await?;
-    for mention in &unmatched {
-        ctx.print_data(&DataLine::Unmatched { name: mention.name.as_str(), has_account: mention.has_account });
-    }
-    Ok(ctx.done(OkLine::Mentions { count: unmatched.len() as u64 }))
 }

@@ -372,6 +372,9 @@ impl Model {
             return;
         }
         let mut lines = if is_same { Vec::new() } else { self.describe_handoff(room, &before, account, fields) };
+        if !is_same && let Some(line) = self.hand_over_questions(entry.id, room, account) {
+            lines.insert(lines.len() - usize::from(fields.len() > 4), line);
+        }
         match backup.map(|backup| self.name_of(backup)) {
             Some(name) if !is_same => {
                 lines[0] = format!("{}, and {name} is the backup.", lines[0].trim_end_matches('.'))

@@ -44,6 +44,10 @@ impl Model {
         Expected::Noted
     }
 
+    pub(super) fn has_reacted(&self, account: u64, id: u64) -> bool {
+        self.edits.reactions.iter().any(|((message, _), by)| *message == id && by.contains(&account))
+    }
+
     pub(super) fn unsend(&mut self, index: u64, account: u64, id: &str) -> Expected {
         let id: u64 = id.parse().expect("a number");
         let sent_to = self.mail(id).filter(|(_, mail)| mail.from == account).map(|(recipient, _)| recipient);

@@ -144,24 +144,47 @@ impl Model {
 
     fn list_unmatched(&self, me: u64, id: u64, at: Index) -> OrRefused<Vec<String>> {
         let now = self.id_at(at);
-        let (text, readers) = if let Some(message) = self.rooms.message(id) {
+        let (text, from, readers) = if let Some(message) = self.rooms.message(id) {
             let mut readers: Vec<u64> = self.rooms.members_at(message.room, now).collect();
             if !readers.contains(&me) || !self.rooms.past(self.rooms.name(message.room), now).any(|one| one.id == id) {
                 return Err("NO_SUCH_MESSAGE");
             }
             readers.push(message.from);
-            (&message.text, readers)
+            (&message.text, message.from, readers)
         } else {
             let is_mine = self.past(me, at).any(|past| past.id == id);
             let (to, mail) = self.mail(id).filter(|_| is_mine).ok_or("NO_SUCH_MESSAGE")?;
-            (&mail.text, vec![to, mail.from])
+            (&mail.text, mail.from, vec![to, mail.from])
         };
         let names = text.split(' ').filter_map(|word| word.strip_prefix('@')).filter(|name| *name != "all");
         let line = |name| match self.account(name, at) {
-            None => Some(format!("unmatched|{name}|unknown")),
+            None => match self.team_has_reader(me, (id, from), name, &readers, now) {
+                Some(true) => None,
+                Some(false) => Some(format!("unmatched|{name}|outside")),
+                None => Some(format!("unmatched|{name}|unknown")),
+            },
             Some(account) => (!readers.contains(&account)).then(|| format!("unmatched|{name}|outside")),
         };
         Ok(names.filter_map(line).collect())
+    }
+
+    /// Returns whether a reader of the message is in the team with this name, or `None` if `me` knows no such team, or it is empty.
+    fn team_has_reader(&self, me: u64, (id, from): (u64, u64), name: &str, readers: &[u64], now: u64) -> Option<bool> {
+        self.questions.since.filter(|since| *since <= now)?;
+        let room_called = |word: &str| self.rooms.named_at(&format!("#{word}"), now);
+        let may_call =
+            |room: &u64| self.rooms.can_see(me, *room, now) || self.paging.roster_at(*room, now).takes_callers;
+        let on_call_in = match name.strip_prefix("oncall") {
+            Some("") => self.rooms.message(id)?.room,
+            Some(rest) => room_called(&rest[1..]).filter(may_call)?,
+            None => {
+                let room = room_called(name).filter(|room| self.rooms.can_see(me, *room, now))?;
+                let is_reached = |one: u64| one != from && !self.rooms.was_suspended(one, now..now + 1);
+                return Some(self.rooms.members_at(room, now).any(|one| readers.contains(&one) && is_reached(one)));
+            }
+        };
+        let stored = self.questions.was_read.get(&(id, name.to_owned())).copied();
+        stored.or_else(|| self.duty_at(on_call_in, now).on_call.map(|account| readers.contains(&account)))
     }
 
     fn list_links(&self, me: u64, now: u64) -> OrRefused<Vec<String>> {

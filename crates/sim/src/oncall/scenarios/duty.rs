@@ -126,6 +126,17 @@ fn a_handoff_keeps_its_local_time_after_a_shift_of_23_or_25_hours() {
     }
 }
 
+#[test]
+fn a_question_is_linked_by_the_handoff_that_ends_its_shift() {
+    let mut world = start_before(6, "2027-01-05T09:00Z");
+    world.request("set|#ops|rotation|bob,carol|1d|2027-01-04T09:00[UTC]");
+    let sent = world.request("send|#ops|@oncall is the disk full?");
+    world.replace_leader();
+    world.await_notice("taking over from bob", MINUTE);
+    let id = sent.split('|').nth(3).expect("an id");
+    assert_eq!(world.notices_with("questions"), [format!("Unanswered questions: /#ops/{id}.")]);
+}
+
 /// A leader that is cut off proposes the handoff too, and forwards it to its successor later.
 #[test]
 #[ignore = "slow"]

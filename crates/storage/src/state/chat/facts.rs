@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use chat::{
     AccountId, Fact, FactStorage, Facts, Feature, File, FileHash, FileName, HistoryPage, IdRange, IncidentEvent,
-    Message, MessageId, Millis, PageResult, Reaction, StorageBase as _,
+    Message, MessageId, Millis, Name, PageResult, Reaction, StorageBase as _,
 };
 use rusqlite::params;
 
@@ -35,6 +35,10 @@ const INCIDENT: u64 = 6;
 const PINNED: u64 = 7;
 /// The `notes.kind` of a reply that was broadcast.
 const BROADCAST: u64 = 8;
+/// The `notes.kind` of a mention of a person on call.
+const ON_CALL: u64 = 9;
+/// The `notes.number` of a mention that reaches its account as a member of a room. The index `mentions` has these too.
+const AS_MEMBER: u64 = 1;
 
 /// Returns the columns `kind`, `account`, `number` and `word` of a fact's row.
 pub(super) fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
@@ -42,6 +46,10 @@ pub(super) fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
         Fact::Replied(to) => ([REPLIED, 0, to.0], "".into()),
         Fact::Broadcast => ([BROADCAST, 0, 0], "".into()),
         Fact::Mentioned(account) => ([MENTIONED, account.0, 0], "".into()),
+        Fact::MentionedAsMember(account) => ([MENTIONED, account.0, AS_MEMBER], "".into()),
+        Fact::OnCall { name, person } => {
+            ([ON_CALL, 0, 0], format!("{name} {}", person.as_ref().map_or("", Name::as_str)).into())
+        }
         // The word begins with the file's hash.
         Fact::File(file) => ([FILE, 0, file.bytes], file.to_string().into()),
         Fact::Edited(time) => ([EDITED, 0, time.0], "".into()),
@@ -60,7 +68,13 @@ pub(super) fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> O
     match kind {
         REPLIED => Some(Fact::Replied(MessageId(number))),
         BROADCAST => Some(Fact::Broadcast),
+        MENTIONED if number == AS_MEMBER => Some(Fact::MentionedAsMember(AccountId(account))),
         MENTIONED => Some(Fact::Mentioned(AccountId(account))),
+        ON_CALL => {
+            let (name, person) = word.split_once(' ')?;
+            let person = (!person.is_empty()).then(|| Name::from_stored(person));
+            Some(Fact::OnCall { name: Name::from_stored(name), person })
+        }
         FILE => File::parse(word).map(Fact::File),
         EDITED => Some(Fact::Edited(Millis(number))),
         INCIDENT => {

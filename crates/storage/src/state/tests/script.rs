@@ -126,7 +126,8 @@ impl Script {
                 let mentioning = if self.rng.u8(..5) == 0 { "@user1 @all" } else { "" };
                 let file = newest.0.is_multiple_of(5).then(|| Box::new(file(newest.0)));
                 let is_broadcast = replies_to.is_some() && newest.0.is_multiple_of(3);
-                let context = MessageExtras { is_broadcast, mentions: Mentions::of(mentioning), replies_to, file };
+                let mentions = Mentions::of(mentioning);
+                let context = MessageExtras { is_broadcast, mentions, replies_to, file, ..MessageExtras::default() };
                 Command::Send { principal, key, to, text, context }
             }
             72 if model.chat().has_feature(Feature::Later) => {

@@ -16,6 +16,9 @@ const UNREAD: usize = 100;
 /// The number of accounts that get Web Push for all `ROOMS` rooms. Each has `TICKETS` subscriptions.
 const PUSH_ACCOUNTS: usize = 8;
 const TICKETS: usize = 20;
+/// The number of rooms that one text mentions. Each has `TEAM_MEMBERS` members, who are all in its rotation.
+const TEAMS: usize = 10;
+const TEAM_MEMBERS: usize = 100;
 /// The number of long messages that a search has to read.
 const SEARCHED: usize = 2_000;
 
@@ -30,6 +33,28 @@ pub fn mentions(context: &mut AttackContext) -> anyhow::Result<()> {
         format!("reply|{first}|{hard}"),
         format!("send|#big|{signs}"),
         format!("send|#big|{all}"),
+    ];
+    flood_logged_in(context, 40, "login|eve", &lines.map(|line| pipelined(&line)))
+}
+
+/// Sends texts that mention the most people on call, and rooms with the most members that a message examines and reaches.
+pub fn team_mentions(context: &mut AttackContext) -> anyhow::Result<()> {
+    let first = room_of(context, 2 * TEAM_MEMBERS)?;
+    let rooms = || (0..TEAMS).map(|n| format!("#t{n}"));
+    let joins = |name: String| std::iter::once(name).chain(rooms().map(|room| format!("join|{room}")));
+    let outsiders = (0..TEAM_MEMBERS).flat_map(|n| joins(format!("create|o{n}")));
+    let rotation = Vec::from_iter((0..TEAM_MEMBERS).map(|n| format!("o{n}"))).join(",");
+    let schedules = rooms().map(|room| format!("set|{room}|rotation|{rotation}|1d|2027-01-04T09:00[Europe/Berlin]"));
+    let owner = || "login|eve".to_owned();
+    context.prepare(joins(owner()).chain(outsiders).chain([owner()]).chain(schedules))?;
+    let teams = String::from_iter((1..TEAMS - 1).map(|n| format!("@t{n} "))) + "@big";
+    let on_call = String::from_iter((0..TEAMS).map(|n| format!("@oncall-t{n} ")));
+    let lines = [
+        format!("send|#big|{teams}"),
+        format!("send|#big|{on_call}{teams}"),
+        format!("reply|{first}|{on_call}{teams}"),
+        format!("mentions|#big|{teams}"),
+        "history|#big||200".to_owned(),
     ];
     flood_logged_in(context, 40, "login|eve", &lines.map(|line| pipelined(&line)))
 }
