@@ -32,6 +32,7 @@ mod schedule;
 mod search;
 mod slash_commands;
 mod stars;
+mod team_mentions;
 mod threads;
 
 use std::collections::VecDeque;
@@ -68,6 +69,7 @@ use page_target::UnsentPage;
 use people::PeopleRequest;
 use pins::PinRequest;
 use profile::{OwnProfile, ProfileRequest};
+use team_mentions::{HeldMessages, Outgoing, OutgoingForm};
 
 /// How long to wait for each outstanding reply when the user quits.
 const QUIT_WAIT_MAX: Duration = Duration::from_secs(2);
@@ -152,6 +154,10 @@ enum PendingRequest {
     Activity(activity::ActivityPurpose),
     /// The message with this id, to which a reply, a reminder or a saved item refers.
     Original(chat::MessageId, originals::AfterOriginal),
+    /// A count of the people whom the first held message would reach.
+    MentionReach,
+    /// A message that was sent from here, for the events that say who was on call.
+    OwnMessage(chat::MessageId),
     /// Any other request. The reply is printed.
     Other,
 }
@@ -183,6 +189,8 @@ enum OpenPrompt {
     PageHere { room: String, text: String },
     /// Whether to send a text that looks like a login.
     SendAnyway { to: String, text: String },
+    /// Whether to send the first held message, which reaches many people.
+    Reach(String),
 }
 
 #[derive(Debug, Default)]
@@ -221,6 +229,7 @@ pub(super) struct Console {
     /// Requests that the client has not taken yet.
     requests: VecDeque<String>,
     pending_requests: VecDeque<(PendingRequest, Instant)>,
+    held: HeldMessages,
     text_bytes_max: usize,
     /// Files that are to be sent or saved.
     transfers: VecDeque<FileTransfer>,
@@ -360,7 +369,7 @@ impl Console {
             }
             _ if self.quit_deadline.is_some() => {}
             Keystroke::Enter => self.enter(now),
-            Keystroke::Interrupt => self.interrupt(),
+            Keystroke::Interrupt => self.interrupt(now),
             Keystroke::EndOfInput if self.editor.text().is_empty() => self.leave(now),
             Keystroke::EndOfInput => self.editor.press(Keystroke::Delete),
             Keystroke::Tab => self.complete(),
@@ -388,14 +397,18 @@ impl Console {
     pub(super) fn leave(&mut self, now: Instant) {
         self.screen.erase();
         self.send_unsent_pages(now);
+        self.drop_held_messages();
         self.close(now);
         self.quit_deadline = Some(now + QUIT_WAIT_MAX);
     }
 
-    fn interrupt(&mut self) {
+    fn interrupt(&mut self, now: Instant) {
         self.keep_line_on_screen();
         let had_text = !self.editor.take().text.is_empty();
-        let had_question = self.question.take().is_some();
+        let had_question = self.question.is_some();
+        if let Some(OpenPrompt::Reach(_)) = self.question.take() {
+            self.answer_reach(false, now);
+        }
         self.entered.clear();
         self.was_begun_during_check = false;
         self.has_waited = false;
@@ -563,6 +576,7 @@ impl Console {
             OpenPrompt::PageHere { room, text } if is_yes(answer) => self.page_room(room, text, now),
             OpenPrompt::PageHere { .. } => self.print_alert("nobody was paged"),
             OpenPrompt::SendAnyway { to, text } if is_yes(answer) => self.send(&to, &text, now),
+            OpenPrompt::Reach(_) => self.answer_reach(is_yes(answer), now),
             OpenPrompt::SendAnyway { .. } => self.print_notice("nothing was sent"),
             OpenPrompt::Confirm { .. } => self.print_notice("nothing was deleted"),
         }
@@ -615,8 +629,8 @@ impl Console {
 
     fn send(&mut self, to: &str, text: &str, now: Instant) {
         for text in split_message(&one_line(text), self.text_bytes_max) {
-            let what = PendingRequest::Message { to: to.to_owned(), text: text.clone() };
-            self.submit_as(format!("{SEND}|{to}|{text}"), what, now);
+            let form = OutgoingForm::Request(format!("{SEND}|{to}|{text}"));
+            self.send_outgoing(Outgoing { to: to.to_owned(), text, form }, now);
         }
     }
 
@@ -677,7 +691,7 @@ impl Console {
             Some(OpenPrompt::ReplaceTopic) => {
                 "Replace your tested topic? Your phone gets no pages until it subscribes again. [y/N] ".to_owned()
             }
-            Some(OpenPrompt::Confirm { question, .. }) => format!("{question} [y/N] "),
+            Some(OpenPrompt::Confirm { question, .. } | OpenPrompt::Reach(question)) => format!("{question} [y/N] "),
             None => {
                 let replica = self.outages.replica().map_or("-".to_owned(), |id| id.to_string());
                 if self.is_checking_password() {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{DataLine, OkLine, requests};
+use chat::{DataLine, ON_CALL, ON_CALL_PREFIX, OkLine, requests};
 use plainsong_client::Event;
 use plainsong_command::escape::escape_for_terminal;
 use plainsong_server::text::emoji;
@@ -58,11 +58,22 @@ impl Names {
         }
     }
 
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.0.contains(name)
+    }
+
+    /// Returns the names that mention the known rooms, and whoever is on call in them.
+    fn teams(&self) -> impl Iterator<Item = String> {
+        let rooms = self.0.iter().filter_map(|name| name.strip_prefix('#'));
+        rooms.flat_map(|room| [room.to_owned(), format!("{ON_CALL_PREFIX}{room}")]).chain([ON_CALL.to_owned()])
+    }
+
     /// Returns where the last word of `line` starts, and its completions. With `is_chat_open`, protocol requests are left out.
     pub(super) fn complete(&self, line: &str, is_chat_open: bool) -> (usize, Vec<String>) {
         let start = line.rfind([' ', '|']).map_or(0, |at| at + 1);
         // In a mention such as `@bob`, the name starts after the `@`.
-        let start = start + usize::from(line[start..].starts_with('@'));
+        let is_mention = line[start..].starts_with('@');
+        let start = start + usize::from(is_mention);
         let begun = &line[start..];
         if begun.is_empty() {
             return (start, Vec::new());
@@ -77,7 +88,8 @@ impl Names {
         let names = self.0.range(begun.to_owned()..).take_while(|name| name.starts_with(begun)).cloned();
         let ops = requests::op_names().map(|name| format!("{name}|"));
         let ops = ops.filter(|op| start == 0 && !is_chat_open && begins(op));
-        (start, names.chain(ops).collect())
+        let teams = self.teams().filter(|team| is_mention && begins(team) && !self.has(team));
+        (start, names.chain(teams).chain(ops).collect())
     }
 }
 
@@ -112,6 +124,8 @@ mod tests {
             ("hello ", 6, &[]),
             ("/to #o", 4, &["#ops"]),
             ("is @al", 4, &["alan", "alice"]),
+            ("is @o", 4, &["ops", "oncall-ops", "oncall"]),
+            ("/to o", 4, &[]),
         ] {
             let found: Vec<String> = found.iter().map(|&word| word.to_owned()).collect();
             assert_eq!(names.complete(line, false), (start, found), "{line}");

@@ -27,6 +27,8 @@ const LOOKUP_NAMES_MAX: usize = 100;
 #[derive(Debug)]
 struct Entry {
     display_name: Option<String>,
+    /// Whether the account is known to exist, and not to be suspended.
+    is_active: bool,
     checked_at: Instant,
 }
 
@@ -40,6 +42,11 @@ pub(super) struct Directory {
 impl Directory {
     pub(super) fn learn(&mut self, person: &Person, now: Instant) {
         self.set(person.name.as_str(), person.display_name.as_ref().map(ToString::to_string), now);
+        self.entries.entry(person.name.to_string()).and_modify(|entry| entry.is_active = !person.is_suspended);
+    }
+
+    pub(super) fn is_active(&self, account: &str) -> bool {
+        self.entries.get(account).is_some_and(|entry| entry.is_active)
     }
 
     pub(super) fn set(&mut self, account: &str, display_name: Option<String>, now: Instant) {
@@ -47,7 +54,8 @@ impl Directory {
             self.entries.clear();
         }
         self.wanted.remove(account);
-        self.entries.insert(account.to_owned(), Entry { display_name, checked_at: now });
+        let is_active = self.is_active(account);
+        self.entries.insert(account.to_owned(), Entry { display_name, is_active, checked_at: now });
     }
 
     /// Schedules a lookup of an account, unless its display name is current.

@@ -7,7 +7,9 @@ use std::time::Instant;
 use chat::{MessageId, Name, OkLine};
 use plainsong_client::Reply;
 use plainsong_server::random_key;
+use plainsong_server::text::one_line;
 
+use super::team_mentions::{Outgoing, OutgoingForm};
 use super::{Console, PendingRequest};
 use crate::client::render::refusal;
 use crate::download::Download;
@@ -16,7 +18,7 @@ use crate::upload::Upload;
 /// An upload or download that is waiting for the ticket that authenticates it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum PendingTransfer {
-    Send(PathBuf, Option<String>),
+    Send { to: String, path: PathBuf, text: Option<String> },
     Save(MessageId),
 }
 
@@ -38,10 +40,10 @@ impl FileTransfer {
 
 impl Console {
     pub(super) fn send_file(&mut self, typed: &str, now: Instant) {
-        if self.to.is_none() || self.account.is_none() {
+        let Some(to) = self.to.clone().filter(|_| self.account.is_some()) else {
             self.print_notice("open a chat first, with /to #ROOM or /to NAME");
             return;
-        }
+        };
         if typed.is_empty() {
             self.print_notice(
                 "usage: /file PATH [TEXT]; in most terminals you can drag a file here to insert its path",
@@ -49,7 +51,9 @@ impl Console {
             return;
         }
         let (path, text) = path_and_text(typed, std::env::home_dir().as_deref(), Path::is_file);
-        self.request_transfer(PendingTransfer::Send(path, text), now);
+        let caption = one_line(text.as_deref().unwrap_or_default());
+        let form = OutgoingForm::File(PendingTransfer::Send { to: to.clone(), path, text });
+        self.send_outgoing(Outgoing { to, text: caption, form }, now);
     }
 
     pub(super) fn save_file(&mut self, typed: &str, now: Instant) {
@@ -60,7 +64,7 @@ impl Console {
         }
     }
 
-    fn request_transfer(&mut self, pending: PendingTransfer, now: Instant) {
+    pub(super) fn request_transfer(&mut self, pending: PendingTransfer, now: Instant) {
         match self.ticket.clone() {
             Some(ticket) => self.start_transfer(pending, &ticket),
             None => self.submit_as("ticket".to_owned(), PendingRequest::Ticket(pending), now),
@@ -83,8 +87,8 @@ impl Console {
         let (Some(account), secret) = (self.account.clone(), ticket.to_owned()) else { return };
         let transfer = match pending {
             PendingTransfer::Save(id) => FileTransfer::Download(Download { id, account, secret }),
-            PendingTransfer::Send(path, text) => {
-                let Some(Ok(to)) = self.to.as_deref().map(Name::fold_either) else { return };
+            PendingTransfer::Send { to, path, text } => {
+                let Ok(to) = Name::fold_either(&to) else { return };
                 self.print_notice(&format!("sending {} to {to}", path.display()));
                 FileTransfer::Upload(Upload { path, text, to, key: random_key(), sender: account, secret })
             }

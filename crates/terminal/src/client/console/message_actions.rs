@@ -1,6 +1,6 @@
 //! Edits, reactions and replies: which message a command refers to, and how they are shown.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Instant;
 
 use chat::{EventDetail, Mentions, MessageEvent, MessageId};
@@ -8,6 +8,7 @@ use plainsong_client::Message;
 use plainsong_server::text::{LINE_SEPARATOR, one_line, size};
 
 use super::pins::PinRequest;
+use super::team_mentions::{Outgoing, OutgoingForm};
 use super::{Console, PendingRequest};
 use crate::client::render::{INDENT, without_notice_prefix};
 use crate::client::rooms::chat_of;
@@ -35,6 +36,8 @@ pub(super) struct EarlyFacts {
     file: Option<String>,
     /// Whether the message mentions this account.
     is_mention: bool,
+    /// Who was on call, as in `@oncall is anna`.
+    on_call: BTreeSet<String>,
     /// Whether the message is a reply in a thread that this account follows.
     is_followed: bool,
     /// The reactions, each with the text that shows it and who reacted.
@@ -54,6 +57,11 @@ impl ShownMessages {
 
     pub(super) fn is_followed(&self, id: MessageId) -> bool {
         self.ahead.get(&id).is_some_and(|ahead| ahead.is_followed)
+    }
+
+    /// Removes the details collected about a message, and returns those that say who was on call.
+    pub(super) fn take_on_call(&mut self, id: MessageId) -> BTreeSet<String> {
+        self.ahead.remove(&id).unwrap_or_default().on_call
     }
 
     pub(super) fn quote_of(&self, id: MessageId) -> Option<String> {
@@ -85,7 +93,8 @@ impl ShownMessages {
     /// Removes the details collected about message `id` (what it replies to, its file, its reactions and its pin), and
     /// returns them as lines to show below it.
     pub(super) fn facts(&mut self, id: MessageId) -> Vec<String> {
-        let EarlyFacts { replies_to, file, reactions, pinned_by, .. } = self.ahead.remove(&id).unwrap_or_default();
+        let EarlyFacts { replies_to, on_call, file, reactions, pinned_by, .. } =
+            self.ahead.remove(&id).unwrap_or_default();
         let reactions = reactions.into_values().collect::<Vec<_>>().join("  ");
         let facts = [
             replies_to.map(|original| format!("in reply to {original}")),
@@ -93,7 +102,7 @@ impl ShownMessages {
             Some(reactions).filter(|reactions| !reactions.is_empty()),
             pinned_by.map(|by| format!("pinned by {by}")),
         ];
-        facts.into_iter().flatten().map(|fact| format!("{INDENT}{fact}")).collect()
+        on_call.into_iter().chain(facts.into_iter().flatten()).map(|fact| format!("{INDENT}{fact}")).collect()
     }
 
     /// Returns the `back`-th newest message of a chat for which `matches_filter` holds. 1 is the newest.
@@ -197,7 +206,8 @@ impl Console {
             }
             _ => {
                 self.print_notice(&format!("replying to {line}"));
-                self.submit_as(format!("reply|{id}|{text}"), PendingRequest::Message { to: chat, text }, now);
+                let form = OutgoingForm::Request(format!("reply|{id}|{text}"));
+                self.send_outgoing(Outgoing { to: chat, text, form }, now);
             }
         }
     }
@@ -211,6 +221,7 @@ impl Console {
                 Some((
                     PendingRequest::Messages
                         | PendingRequest::Original(..)
+                        | PendingRequest::OwnMessage(_)
                         | PendingRequest::Search(_)
                         | PendingRequest::Pin(PinRequest::List),
                     _
@@ -220,8 +231,13 @@ impl Console {
 
     /// Handles an event about a message, such as an edit, a reaction or a mention.
     pub(super) fn on_message_event(&mut self, chat: &str, by: &str, MessageEvent { id, detail }: MessageEvent<'_>) {
-        let is_fixed =
-            matches!(detail, EventDetail::Replied { .. } | EventDetail::Mentioned | EventDetail::File { .. });
+        let is_fixed = matches!(
+            detail,
+            EventDetail::Replied { .. }
+                | EventDetail::Mentioned
+                | EventDetail::OnCallMention { .. }
+                | EventDetail::File { .. }
+        );
         let is_change = !is_fixed && !self.is_history_due(chat);
         let Some(message) = self.recent.find(id).map(quote).filter(|_| is_change) else {
             let ahead = self.recent.ahead.entry(id).or_default();
@@ -229,6 +245,7 @@ impl Console {
                 EventDetail::Replied { to } => ahead.replies_to = Some(to),
                 EventDetail::File { bytes, name, .. } => ahead.file = Some(format!("{name}, {}", size(bytes))),
                 EventDetail::Mentioned => ahead.is_mention = true,
+                EventDetail::OnCallMention { name, person } => ahead.on_call.extend([format!("@{name} is {person}")]),
                 EventDetail::Followed => ahead.is_followed = true,
                 EventDetail::Edited { text: Some(_) } => self.recent.quotes.retain(|(of, _)| *of != id),
                 EventDetail::Unreacted { reaction, count: 0 } => drop(ahead.reactions.remove(reaction)),
@@ -262,12 +279,15 @@ impl Console {
 
     /// Shows a message by calling `show`, with the message that it replies to above it, and its file, reactions and pin below it.
     pub(super) fn show_with(&mut self, message: MessageId, show: impl FnOnce(&mut Self)) {
-        let EarlyFacts { replies_to, file, reactions, pinned_by, .. } =
+        let EarlyFacts { replies_to, on_call, file, reactions, pinned_by, .. } =
             self.recent.ahead.remove(&message).unwrap_or_default();
         if let Some(original) = replies_to.and_then(|to| self.recent.quote_of(to)) {
             self.print_notice(&format!("in reply to {original}"));
         }
         show(self);
+        for note in on_call {
+            self.print_notice(&format!("  {note}"));
+        }
         if let Some(file) = file {
             self.print_notice(&format!("  file {message}: {file}"));
         }

@@ -17,6 +17,7 @@ impl OpenPrompt {
             OpenPrompt::PageTarget(_)
             | OpenPrompt::PageHere { .. }
             | OpenPrompt::SendAnyway { .. }
+            | OpenPrompt::Reach(_)
             | OpenPrompt::Confirm { .. }
             | OpenPrompt::ReplaceTopic => false,
         }

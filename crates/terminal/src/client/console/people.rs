@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use chat::{DataLine, Mentions, MessageId, Person};
+use chat::{DataLine, Mentions, MessageId, ON_CALL, ON_CALL_PREFIX, Person};
 use plainsong_client::{Reply, Verdict};
 use plainsong_command::escape::escape_for_terminal;
 
@@ -84,7 +84,9 @@ impl Console {
 
     /// Asks which mentions of a message that was just sent have matched no one.
     pub(super) fn check_mentions(&mut self, chat: &str, id: MessageId, text: &str, now: Instant) {
-        if !Mentions::of(text).is_empty() {
+        let mentions = Mentions::of(text);
+        self.look_up_on_call(id, &mentions, now);
+        if !mentions.is_empty() {
             self.ask_about_people(format!("mentions|{id}"), PeopleRequest::Mentions(chat.to_owned()), now);
         }
     }
@@ -159,7 +161,14 @@ impl Console {
     fn warn_about_mentions(&mut self, chat: &str, reply: &Reply) {
         for mention in reply.unmatched_mentions() {
             let name = &mention.name;
+            let is_on_call = name == ON_CALL || name.starts_with(ON_CALL_PREFIX);
+            let is_team = !self.directory.is_active(name) && (is_on_call || self.names.has(&format!("#{name}")));
             let why = match (mention.is_outside, is_room(chat)) {
+                (true, _) if is_team && is_on_call => {
+                    "the person on call cannot read this chat; /page reaches them".to_owned()
+                }
+                (true, _) if is_team => format!("no other member of #{name} can read this chat"),
+                (false, _) if is_on_call => "nobody is on call there, or you cannot see that room".to_owned(),
                 (true, true) => format!("{name} is not in {chat}; /add {name} {chat} adds them"),
                 (true, false) => format!("{name} is not in this conversation"),
                 (false, _) => "no account has this name; /people TEXT finds people".to_owned(),

@@ -35,6 +35,7 @@ impl Console {
             Event::Happened(event) if event.what == "profile" => self.refresh_profile(now),
             Event::Happened(ChatEvent { chat, what, by, value, .. }) => self.on_room_event(chat, what, by, value),
             Event::Chats(chats) => {
+                self.held.small_room = None;
                 self.listed(chats);
                 self.submit_as("notify".to_owned(), PendingRequest::Mark, now);
                 self.refresh_profile(now);
@@ -60,6 +61,7 @@ impl Console {
             Event::Note(note) if note.code == NoteCode::NoLeader.as_str() => self.outages.on_failure(&note.text, now),
             Event::Note(note) if note.code == NoteCode::QuorumBack.as_str() => self.on_cluster_responding(now),
             Event::Note(note) if note.code == NoteCode::EventsMissed.as_str() && !self.is_raw => {
+                self.held.small_room = None;
                 self.request_chats(PendingRequest::Mark, now);
                 self.check_for_missed_pages(now);
                 if self.profile.is_known() {
@@ -109,6 +111,7 @@ impl Console {
         if self.account.as_deref().is_some_and(|account| name != Some(account)) {
             self.to = None;
             self.opening = None;
+            self.drop_held_messages();
             self.chats = ChatStates::default();
             self.recent = ShownMessages::default();
             self.known_incidents = KnownIncidents::default();
@@ -222,6 +225,8 @@ impl Console {
             }
             (PendingRequest::HistoryPage(chat), _) => self.request_originals(chat, reply, now),
             (PendingRequest::Original(id, then), _) => self.on_original(id, then, reply, now),
+            (PendingRequest::MentionReach, _) => self.on_mention_reach(reply, now),
+            (PendingRequest::OwnMessage(id), _) => self.print_on_call(id),
             (PendingRequest::Activity(purpose), _) => self.on_activity_reply(&purpose, reply, now),
             (PendingRequest::Titles(chat, history), _) => {
                 self.shown_incidents.set_severities(reply);
@@ -230,6 +235,7 @@ impl Console {
             (PendingRequest::Answer(answer), _) => self.on_answer_reply(*answer, reply, now),
             (PendingRequest::PageRoom { open, typed }, _) => self.on_page_room(open, &typed, reply, now),
             (PendingRequest::Members(room), Some(OkLine::Members { all, .. })) if self.to.as_ref() == Some(&room) => {
+                self.note_room_size(&room, all);
                 self.print_notice(&member_summary(&reply.data, all));
             }
             (PendingRequest::Search(search), Some(_)) => self.on_search_results(search, reply),

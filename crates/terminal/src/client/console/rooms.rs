@@ -238,12 +238,13 @@ impl Console {
                 return;
             }
             "topic" => self.chats.set_topic(chat, value),
+            "joined" => drop(self.held.small_room.take_if(|room| room == chat)),
             "erased" => self.forget_messages(value),
             "notify" => {
                 self.chats.set_level(chat, Level::from_token(value));
                 return;
             }
-            "replied" | "mentioned" | "followed" | "file" | "edited" | "reacted" | "unreacted" => {
+            "replied" | "mentioned" | "oncall_mention" | "followed" | "file" | "edited" | "reacted" | "unreacted" => {
                 if let Some(event) = MessageEvent::parse(what, value) {
                     self.on_message_event(chat, by, event);
                 }

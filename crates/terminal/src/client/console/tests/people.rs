@@ -156,6 +156,39 @@ fn a_writer_is_warned_about_mentions_that_alerted_no_one() {
 }
 
 #[test]
+fn a_message_for_more_than_ten_people_waits_for_an_answer_and_keeps_its_place() {
+    let mut alice = TestUser::with_profile(&[]);
+    alice.sees_event("#ops", "joined|eve|");
+    alice.enters("@bob @all", "5|#ops|@bob @all");
+    alice.is_answered(sent("#ops", true));
+    alice.answers("mentions|7", &[], "mentions|0");
+
+    alice.enters("@dev one", "mentions|#ops|@dev one");
+    alice.enters("/reply @dev two", "");
+    alice.enters("three", "");
+    let shown = alice.answers("", &["reaches|#dev|9", "reaches|#db|2"], "mentions|2");
+    assert!(shown.contains("Notify 11 people in #dev, #db? [y/N] "), "{shown:?}");
+    alice.enters("n", "mentions|#ops|@dev two");
+    assert!(alice.console.text().contains("not sent to #ops"));
+    alice.answers("", &["reaches|#dev|11"], "mentions|1");
+    alice.enters("y", "reply|50|@dev two\n5|#ops|three");
+}
+
+#[test]
+fn a_message_for_ten_people_is_sent_unasked_and_its_writer_learns_who_is_on_call() {
+    let mut alice = TestUser::with_profile(&[]);
+    alice.sees_event("#ops", "joined|eve|");
+    alice.enters("@dev @oncall", "mentions|#ops|@dev @oncall");
+    alice.answers("", &["reaches|#dev|10"], "mentions|1");
+    assert_eq!(alice.types(""), ["5|#ops|@dev @oncall"]);
+    alice.is_answered(sent("#ops", true));
+    alice.sees_event("#ops", "oncall_mention|alice|7|oncall|bob");
+    assert!(alice.answers("thread|7|8|1\nmentions|7", &[], "thread|7|1|").contains("@oncall is bob\n"));
+    alice.sees_event("#ops", "oncall_mention|bob|60|oncall-db|cy");
+    assert!(alice.receives_in_room("#ops", 60, "@oncall-db").contains("@oncall-db is cy\n"));
+}
+
+#[test]
 fn a_pin_names_its_message_by_position_or_by_id() {
     let mut alice = TestUser::with_profile(&[]);
     for (line, request, shown) in [
