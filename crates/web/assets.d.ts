@@ -134,6 +134,8 @@ type Known = {
   original?: number;
   isBroadcast?: boolean;
   isCall?: boolean;
+  /** The names after an `@` that have meant a person on call, each with that person. */
+  onCall?: [string, string][];
   isEdited?: boolean;
 };
 /** A line. Or a note, a day or a separator: each has only some of these. */
@@ -167,6 +169,7 @@ type Item = Line &
     /** Set if the person has saved it for later. */
     savedLabel?: string;
     everyone?: string[];
+    teams?: [string, string][];
     /** For a message from `@pager`: the titles of the incidents that it names, by id. */
     titles?: Texts;
     /** `unseen` counts the new items in it. It `isUnread` if it has any reply that the person has not looked at. */

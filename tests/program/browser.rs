@@ -294,6 +294,12 @@ fn activity_lists_all_that_waits_and_clears_only_that() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_message_reaches_the_person_on_call_or_the_members_of_a_room() {
+    browse("chat/team-mentions.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn texts_searches_and_files_arrive_as_they_were_written() {
     browse("chat/texts.mjs");
 }

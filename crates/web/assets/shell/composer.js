@@ -5,6 +5,7 @@ import { findCommands, runCommand } from './commands.js';
 import { pickEmoji, question } from '../widgets/dialogs.js';
 import { setUpLongText } from './long-text.js';
 import { keepPastedLinks } from './paste-links.js';
+import { confirmReach, mayReachMany, offerTeams } from './team-mentions.js';
 import { isComposing, isTouch, put } from '../widgets/dom.js';
 import { appendToDraft } from '../store/drafts.js';
 import { directionOf } from '../store/text/direction.js';
@@ -65,6 +66,8 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
   let reply;
   /** The message that is corrected, and its next text. Reply and draft wait meanwhile. @type {{ id: number, text: string, cluster?: string } | undefined} */
   let edit;
+  /** The text whose mentions of rooms have been counted or agreed to, and whether that is under way. */
+  let [counted, isCounting] = ['', false];
 
   const isInCode = () => endsInCode(message.value.slice(0, message.selectionStart));
 
@@ -156,6 +159,19 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     if (isSure && chat === typedIn && message.value === typed) talk.messages.confirm(typed, () => pane.part('say').requestSubmit());
   }
 
+  /** What is typed during the count belongs to the next message. */
+  async function askAboutReach() {
+    const [typed, typedIn] = [message.value, chat];
+    isCounting = true;
+    const isSure = await confirmReach(talk, typed);
+    isCounting = false;
+    if (!isSure || chat !== typedIn || edit || !message.value.startsWith(typed)) return;
+    const next = message.value.slice(typed.length);
+    message.value = counted = typed;
+    pane.part('say').requestSubmit();
+    if (next) fill(message.value + next);
+  }
+
   pane.part('say').onsubmit = (event) => {
     event.preventDefault();
     const typed = message.value.trim();
@@ -164,9 +180,11 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     // As a reply, a question mark is a question.
     const command = !edit && runCommand(talk, acts, typed === '?' && !original ? '/help' : typed);
     if (command) return followCommand(command, typed);
+    if (isCounting) return;
+    if (!edit && message.value !== counted && mayReachMany(talk, typed)) return askAboutReach();
     if (talk.messages.needsConfirmation(message.value)) return askAboutPassword();
     if (!(edit ? talk.messages.edit(edit.id, message.value) : files.send(pane, message.value, original))) return;
-    message.value = '';
+    message.value = counted = '';
     if (!edit) acts.sent();
     end();
   };
@@ -228,9 +246,16 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
         ? [`@${name}`, 'Notifies all members']
         : [`@${name}`, talk.people.get(name).displayName, talk.availability.describe(name)];
     // A slip must not alert the whole room: `@all` and its synonyms come last.
+    /** @type {Record<'people' | 'teams', Choice[]>} */
+    const found = { people: [], teams: [] };
+    const showFound = (/** @type {Partial<typeof found>} */ more) => {
+      Object.assign(found, more);
+      show([...found.people, ...found.teams, ...everybody.map(toChoice)]);
+    };
     const showPeople = (/** @type {string[]} */ names) =>
-      show([...names.filter((name) => !everybody.includes(name)), ...everybody].map(toChoice));
+      showFound({ people: names.filter((name) => !everybody.includes(name)).map(toChoice) });
     talk.search.people(begun, (names) => talk.availability.follow(names, showPeople));
+    offerTeams(talk, begun, (teams) => showFound({ teams }));
   });
   return { addDraft, answer, correct, draw };
 }

@@ -6,7 +6,8 @@ import { MARGIN, SIDE_MAX, STEP, canGrow, chooseRange } from './row-range.js';
 import { around, makeItem, putAttribute, sync, updateItem } from '../widgets/dom.js';
 import { findFirstReached, listInView, watchItems } from '../features/activity/in-view.js';
 import { Log, view } from '../store/log.js';
-import { findMentions, mayMention } from '../store/text/mentions.js';
+import { markMentions } from '../store/team-mentions.js';
+import { mayMention } from '../store/text/mentions.js';
 
 /** Nearer than this to its end, a log shows its newest line. */
 const NEAR = 40;
@@ -147,13 +148,11 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     // Until a replica says which messages mention this person, the text decides.
     if (!talk.alerts.isKnown) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);
     const { everyone } = talk.directory;
-    const isKnown = (/** @type {string} */ name) => everyone.includes(name) || (name !== 'all' && talk.directory.hasAccount(name));
-    for (const item of shown) item.mentioned = findMentions(item.text ?? '').flatMap((names) => names.find(isKnown) ?? []);
     for (const item of shown) {
       if (item.from) Object.assign(item, { displayName: talk.people.get(item.from).displayName, isBot: talk.traits.isBot(item.from) });
-      item.everyone = item.mentioned?.filter((name) => everyone.includes(name));
+      markMentions(talk, item, everyone);
       // The server also counts a reply as a mention of the original's author.
-      if (log.about.get(item.id)?.original) item.isCall &&= item.mentioned?.some((name) => name === me || everyone.includes(name));
+      if (log.about.get(item.id)?.original) item.isCall &&= item.mentioned?.some((name) => name === me || item.everyone?.includes(name));
     }
     cards.annotate(shown);
   }

@@ -3,6 +3,7 @@
 // event is merely a reason to ask it. Pure.
 
 import { PAGER, message } from '../connection/wire.js';
+import { mayMentionOwnTeam } from './team-mentions.js';
 import { EVERYONE, mayMention } from './text/mentions.js';
 
 /** The most items in one answer, and the most ids in one `seen`. */
@@ -121,7 +122,7 @@ export class Activity {
   /** Whether a mention was edited, and does not name this person now. If that is not known, it asks. @param {ActivityItem} item */
   isMentionEdited({ id, chat, from, text }) {
     const { talk } = this;
-    if (from === PAGER || [talk.me, ...EVERYONE].some((name) => mayMention(text, name))) return false;
+    if (from === PAGER || [talk.me, ...EVERYONE].some((name) => mayMention(text, name)) || mayMentionOwnTeam(talk, text)) return false;
     // The name may be in the part of the text that an item leaves out. An edited message comes with an event.
     if (!this.edited.has(id) && talk.isIn) {
       this.edited.set(id, false);

@@ -2,7 +2,7 @@
 // The events that say something about a message, such as edits and reactions. Pure.
 
 /** Events about one message. */
-const ABOUT = ['file', 'replied', 'broadcast', 'mentioned', 'edited', 'reacted', 'unreacted'];
+const ABOUT = ['file', 'replied', 'broadcast', 'mentioned', 'oncall_mention', 'edited', 'reacted', 'unreacted'];
 
 export class About {
   /** @param {Store} talk */

@@ -159,6 +159,7 @@ export class Log {
     if (what === 'replied') about.original = Number(rest[0]);
     else if (what === 'broadcast') about.isBroadcast = true;
     else if (what === 'mentioned') about.isCall = true;
+    else if (what === 'oncall_mention') about.onCall = [...new Map(about.onCall).set(rest[0], rest[1])];
     else if (what === 'file') about.file = readFileEvent(value);
     else if (what === 'edited') about.isEdited = true;
     else this.count(about, what === 'reacted', by.split(','), rest);

@@ -1,6 +1,7 @@
 // @ts-check
 // Finds chats and people by a name that was typed, and checks whom a message mentions.
 
+import { findTeam } from './team-mentions.js';
 import { findMentions } from './text/mentions.js';
 import { asName, exactly, inside, quoted, sentence } from '../connection/wire.js';
 import { explainRefusal } from './rooms.js';
@@ -93,7 +94,9 @@ export class Search {
   resolveMentions(mentions, done) {
     const { talk } = this;
     const known = new Set(['all', ...talk.directory.everyone, talk.me, ...(talk.presence.here?.people ?? []).map(({ name }) => name)]);
-    const pick = (/** @type {string[][]} */ some) => [...new Set(some.flatMap((names) => names.find((name) => known.has(name)) ?? []))];
+    const pick = (/** @type {string[][]} */ some) => [
+      ...new Set(some.flatMap((names) => names.find((name) => known.has(name)) ?? findTeam(talk, names, talk.open) ?? [])),
+    ];
     const unknown = [...new Set(mentions.flat())].filter((name) => asName(name) && !known.has(name));
     const askNext = () => {
       if (!unknown.length) return done(pick);

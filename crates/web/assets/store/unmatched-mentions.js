@@ -2,6 +2,7 @@
 // Warns the writer of a message about `@names` that notify no one. Pure.
 
 import { inside } from '../connection/wire.js';
+import { isOnCallName, isPerson, knowsRoom, mayMentionOnCall, roomOnCall } from './team-mentions.js';
 import { findMentions } from './text/mentions.js';
 
 /** A warning lists at most this many names of each kind. */
@@ -18,12 +19,25 @@ function describeOutsiders(names, chat) {
   return `${subject} not in ${inside(chat)}, and cannot read this. Add them with /invite, or by clicking the room's name.`;
 }
 
+/** Says why the name of a team has reached nobody, or nothing if it is another name. @param {Store} talk @param {string[]} line @param {string} chat */
+function describeTeam(talk, [, name, kind], chat) {
+  if (isPerson(talk, name)) return '';
+  const room = isOnCallName(name) ? roomOnCall(name, chat) : `#${name}`;
+  if (kind === 'unknown') return isOnCallName(name) && knowsRoom(talk, room) ? `Sent, but nobody is on call in ${inside(room)}.` : '';
+  if (isOnCallName(name)) return `The person on call in ${inside(room)} is not in this chat, and cannot read this.`;
+  return knowsRoom(talk, room) ? `Nobody else from ${inside(room)} is in this chat, so they cannot read this.` : '';
+}
+
 /** Asks which names in a message that was just sent match no one in its chat, and tells the writer. @param {Store} talk @param {Line} line */
 export function warnAboutMentions(talk, { id, to, text }) {
   if (!findMentions(text).length) return;
+  // The writer's connection has not got the event that says who was on call.
+  if (mayMentionOnCall(text)) talk.ask(['thread', id, id + 1, 1]);
   talk.ask(['mentions', id], ({ data }) => {
-    const [unknown, outside] = ['unknown', 'outside'].map((kind) => data.filter((line) => line[2] === kind).map(([, name]) => name));
-    const warnings = [];
+    const teams = data.map((line) => describeTeam(talk, line, to));
+    const others = data.filter((_, at) => !teams[at]);
+    const [unknown, outside] = ['unknown', 'outside'].map((kind) => others.filter((line) => line[2] === kind).map(([, name]) => name));
+    const warnings = teams.filter(Boolean).slice(0, NAMES_MAX);
     if (unknown.length)
       warnings.push(`Sent, but ${listNames(unknown.map((name) => `@${name}`))} ${unknown.length > 1 ? 'match' : 'matches'} no one.`);
     if (outside.length) warnings.push(describeOutsiders(outside, to));

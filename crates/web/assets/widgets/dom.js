@@ -142,7 +142,7 @@ function body(item, me) {
   const isFromPager = item.from === PAGER;
   const { first, last, count, isTall, all } = shape(isFromPager ? withLocalTimes(item.text) : item.text);
   const withLinks = (/** @type {Part[]} */ parts) => (isFromPager ? linkIncidents(parts, item.to, item.titles ?? {}) : parts);
-  const show = (/** @type {Part[]} */ parts) => highlightMentions(withLinks(parts), item.mentioned ?? [], me, item.everyone).map(made);
+  const show = (/** @type {Part[]} */ parts) => highlightMentions(withLinks(parts), item.mentioned ?? [], me, item.everyone, item.teams).map(made);
   const text = said('div', 'text', '');
   const place = isAction(item.text) ? said('span', '', '') : text;
   place.dir = directionOf(item.text);
@@ -249,7 +249,7 @@ export function updateItem(node, item, me, showFile, card) {
   const [content] = node.getElementsByClassName('body');
   // What was unfolded or selected stays so, unless the text changed.
   const isSame = node.item?.text === text && !node.item.isIncident && node.item.gist === gist && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}` && `${node.item.everyone}` === `${item.everyone}`
-    && JSON.stringify(node.item.titles) === JSON.stringify(item.titles);
+    && `${node.item.teams}` === `${item.teams}` && JSON.stringify(node.item.titles) === JSON.stringify(item.titles);
   const makeText = () => (gist ? [folded(gist, () => body(item, me))] : [...body(item, me), ...makeQuotes(item)]);
   const same = card ? [card] : isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|pinmark|savedmark/.test(className)) : file?.name === text ? [] : makeText();
   const [focused] = /** @type {HTMLButtonElement[] & Row[]} */ (all('button:focus', content));

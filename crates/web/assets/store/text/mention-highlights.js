@@ -1,6 +1,7 @@
 // @ts-check
-// Highlights the `@names` in a message that have an account. Pure.
+// Highlights the `@names` in a message that mean an account or a team. Pure.
 
+import { inside } from '../../connection/wire.js';
 import { MENTIONS_MAX, locateMentions } from './mentions.js';
 
 /** A table that was not fenced looks like code, but its mentions count. @param {Exclude<Part, string>} part */
@@ -11,10 +12,12 @@ function mayHaveMentions({ tag, look, code }) {
 
 /**
  * Wraps the mentions of `names` in parts of their own. Those of the reader, and of `everyone` in the room, get a stronger look. After as
- * many as the server reads, a name is highlighted only the first time.
- * @param {Part[]} parts @param {string[]} names @param {string} me @returns {Part[]}
+ * many as the server reads, a name is highlighted only the first time. `teams` has the names of teams, each with the person to show.
+ * @param {Part[]} parts @param {string[]} names @param {string} me @param {string[]} everyone @param {[string, string][]} teams
+ * @returns {Part[]}
  */
-export function highlightMentions(parts, names, me, everyone = ['all']) {
+export function highlightMentions(parts, names, me, everyone = ['all'], teams = []) {
+  const people = new Map(teams);
   const unseen = new Set(names);
   let count = 0;
 
@@ -26,9 +29,10 @@ export function highlightMentions(parts, names, me, everyone = ['all']) {
     const pieces = [];
     let done = 0;
     for (const { start, end, name } of locateMentions(part, names)) {
-      if (start < done || (count >= MENTIONS_MAX && !unseen.has(name))) continue;
+      if (start < done || (count >= MENTIONS_MAX && !unseen.has(name)) || (people.has(name) && part[end] === '/')) continue;
+      const [typed, person] = [part.slice(start, end), people.get(name)];
       const look = name === me || everyone.includes(name) ? 'mention self' : 'mention';
-      pieces.push(part.slice(done, start), { tag: 'span', look, dir: 'ltr', inside: [part.slice(start, end)] });
+      pieces.push(part.slice(done, start), { tag: 'span', look, dir: 'ltr', inside: [person ? `${typed} (${inside(person)})` : typed] });
       done = end;
       unseen.delete(name);
       count++;
