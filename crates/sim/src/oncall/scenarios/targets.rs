@@ -5,15 +5,13 @@ use super::*;
 /// Starts a team in which anna and bob take turns. Then comes carol, who is on call in `#dev`, and then dave.
 fn start_with_targets(seed: u64) -> World {
     let mut world = start_cluster(seed, scenario(), &["anna", "bob", "carol", "dave"]);
-    for request in [
-        "join|#dev",
-        "join|#dev|carol",
-        "join|#dev|bob",
-        "set|#dev|rotation|carol",
-        "set|#ops|rotation|anna,bob",
-        "set|#ops|escalate|5s",
-        "set|#ops|then|1|#dev,dave",
-    ] {
+    for name in ["anna", "bob", "carol", "anna"] {
+        world.log_terminal_in(0, world.follower(), name);
+        world.request("join|#dev");
+    }
+    for request in
+        ["set|#dev|rotation|carol", "set|#ops|rotation|anna,bob", "set|#ops|escalate|5s", "set|#ops|then|1|#dev,dave"]
+    {
         world.request(request);
     }
     world
@@ -41,7 +39,8 @@ fn the_backup_follows_an_override_in_a_target_and_its_end() {
 #[test]
 fn the_room_and_its_verdict_say_that_a_target_is_skipped() {
     let mut world = start_with_targets(3);
-    world.request("leave|#ops|carol");
+    world.log_terminal_in(0, world.follower(), "carol");
+    world.request("leave|#ops");
     let cause = "#dev can be skipped in the on-call order, because it has people on call who are no members of this room (carol)";
     world.await_notice(cause, LATENESS_MAX);
     world.replace_leader();
