@@ -27,9 +27,11 @@ const link = new Link(location.origin, Math.random);
 link.learn(keep.get('doors', []));
 
 const exchange = createExchange(link);
-/** A draw that another one has asked for, as after marking a message as read, waits this long, so that the first is painted. */
-const PAINT_PAUSE = 20;
-let [isQueued, isDrawing] = [false, false];
+/** The pause between two draws, in which the first is painted and a run of replies is read. */
+const DRAW_PAUSE = 20;
+let isQueued = false;
+/** When the last draw ended. It is `Infinity` during one. */
+let drawnAt = -Infinity;
 const talk = new Talk(keep, tab, {
   write: (line) => connection.write(line),
   changed,
@@ -68,13 +70,13 @@ const checkRelease = watchRelease(talk, app);
 function changed() {
   if (isQueued) return;
   isQueued = true;
-  setTimeout(draw, isDrawing ? PAINT_PAUSE : 0);
+  setTimeout(draw, performance.now() - drawnAt < DRAW_PAUSE ? DRAW_PAUSE : 0);
 }
 
 function draw() {
-  [isQueued, isDrawing] = [false, true];
+  [isQueued, drawnAt] = [false, Infinity];
   app.draw();
-  isDrawing = false;
+  drawnAt = performance.now();
   connection.step();
 }
 
