@@ -141,7 +141,8 @@ export const PARTS = {
     report('scrolling back 2,000 messages: the longest frame, ms', Math.max(...frames));
   },
 
-  async views({ reader }, openTab) {
+  async views({ reader, writer }, openTab) {
+    for (let count = 0; count < 30; count++) await writer.send('#r06', `@${reader.name} question ${count}`);
     const tab = await enter(openTab, reader, '#r02');
     const submit = (/** @type {string} */ field, /** @type {string} */ text) =>
       `$('${field}').value = '${text}'; $('${field}').form.requestSubmit()`;
