@@ -226,8 +226,14 @@ type Shift = { name: string; from: number; until: number };
 type Absence = Shift & { id: string };
 /** An `override`, a `swap` or an `absence`. Only a swap has two periods. */
 type ScheduleEntry = { id: string; kind: string; author: string; isOutdated: boolean; periods: (Shift & { replaced?: string })[] };
-/** What `schedule` adds to a room's shifts. Each of the `backups` is unbroken. */
-type Outlook = { backups: Shift[]; absences: Absence[]; planned: Shift[] };
+/** What `schedule` adds to a room's shifts. Each of the `backups` is unbroken. In the times `held`, paging hours hold every page. */
+type Outlook = { backups: Shift[]; absences: Absence[]; planned: Shift[]; held?: Shift[] };
+/** The length of a rotation's shifts, and the start of the first, as the protocol has them. */
+type Timing = { shift: string; start: string };
+/** The `targets`, people and rooms, are paged after the first `after` people of a room's own order. */
+type Escalation = { after: number; targets: string[] };
+/** A target of an escalation that is left out now or in a later shift. `name` is its person, if it has one. */
+type Skipped = { target: string; name: string; why: string };
 /** A room's on-call settings as they were set, and the order and shifts that follow from them. */
 type RoomSchedule = {
   names: string[];
@@ -235,7 +241,11 @@ type RoomSchedule = {
   start: string;
   escalate: string;
   ackTimeout: string;
+  escalation?: Escalation;
+  skipped?: Skipped[];
+  takesCallers?: boolean;
   order: { name: string }[];
+  orderUntil?: number;
   overrides: Shift[];
   shifts: Shift[];
   nextChange: number;
@@ -349,7 +359,7 @@ type Acts = {
   sent(): void;
   showNotice(text: string): void;
   signOut(): void;
-  showOnCall(room: string, names?: string[]): unknown;
+  showOnCall(room: string, names?: string[], timing?: Timing): unknown;
   showOnCallView(tab: string, options?: OnCallOptions): void;
   showThread(chat: string, id: number, reply?: number): void;
 };

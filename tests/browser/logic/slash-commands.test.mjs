@@ -41,6 +41,11 @@ for (const row of rows) {
         talk.schedule.showRoom(room);
         return talk.schedule.update(Date.now());
       },
+      showOnCallView(_, { room } = {}) {
+        if (room) return void acts.showOnCall(room);
+        talk.schedule.showAll('on call', true);
+        return talk.callable.refresh();
+      },
     });
 
     const result = runCommand(talk, acts, command) ?? assert.fail('an unknown command');

@@ -130,7 +130,7 @@ for (const { device, room, names, options } of TEAMS) {
     await press(button(page, 'Add a period'));
     await look('hours');
     await press(button(page, 'Save'));
-    await page.getByText(`Mon–Fri from 09:00 to 17:00, and Sat–Sun from 00:00 to 24:00 (${ZONE})`).waitFor();
+    await page.getByText(`Mon–Fri from 09:00 to 17:00, and Sat–Sun from 00:00 to 24:00 (${ZONE})`, { exact: true }).waitFor();
     await closeDialog(page, press);
 
     // The past stays as it was, although the new rotation says that somebody else has been on call.

@@ -282,7 +282,7 @@ async function holdPages({ page, room, other, me, newcomer, monitor, send, alert
   await press(page.getByLabel('Wed', { exact: true }));
   await look('hours');
   await press(button(page, 'Save'));
-  await page.getByText('Mon–Tue, Thu–Fri from 09:00 to 17:00 (Europe/Berlin)').waitFor();
+  await page.getByText('Mon–Tue, Thu–Fri from 09:00 to 17:00 (Europe/Berlin)', { exact: true }).waitFor();
   assert.equal((await send(me, `oncall|${other}`, 'hours'))[0][0], 'mon-tue,thu-fri 09:00-17:00[Europe/Berlin]');
   await closeDialog(page, press);
 

@@ -18,6 +18,7 @@ import {
   showOnCall,
   showSchedules,
 } from '../features/oncall/commands.js';
+import { callers, escalation } from '../features/oncall/escalation-commands.js';
 import { pause, quiet, resume } from '../features/people/commands.js';
 import { addPeople, setTopic } from '../store/rooms.js';
 import { help } from '../widgets/dialogs.js';
@@ -76,6 +77,8 @@ const COMMANDS = new Map([
   ['/schedule', { run: showSchedules, hint: 'Show the coming weeks' }],
   ['/absence', { run: absence, hint: 'Record a holiday' }],
   ['/rotation', { run: rotation, hint: 'Change the rotation' }],
+  ['/then', { run: escalation, hint: 'Page a lead or a manager next' }],
+  ['/callers', { run: callers, hint: 'Let other teams page the room' }],
   ['/maintenance', { run: maintenance, hint: 'Hold pages for a while' }],
   ['/hours', { run: hours, hint: 'Set the paging hours' }],
   ['/review', { run: review, hint: 'Look back at resolved incidents' }],

@@ -7,6 +7,7 @@ import { endings } from '../features/login/ending.js';
 import { Login } from '../features/login/login.js';
 import { Push } from '../features/notifications/push-subscription.js';
 import { listIncidentKinds } from '../features/oncall/actions.js';
+import { CallableRooms } from '../features/oncall/callable-rooms.js';
 import { Incidents } from '../features/oncall/incidents.js';
 import { SavedOnCall } from '../features/oncall/saved-copy.js';
 import { Schedule } from '../features/oncall/schedule.js';
@@ -22,6 +23,7 @@ export class Talk extends Store {
   push = new Push(this);
   incidents = new Incidents(this);
   schedule = new Schedule(this);
+  callable = new CallableRooms(this);
   savedOnCall = new SavedOnCall(this);
   absences = new Absences(this);
   availability = new Availability(this);
@@ -79,6 +81,7 @@ export class Talk extends Store {
   onEventsMissed() {
     this.incidents.refresh();
     this.schedule.refresh();
+    this.callable.refresh();
     this.pins.check();
     this.saved.expire();
     this.preview.expire();
@@ -87,7 +90,7 @@ export class Talk extends Store {
 
   onTick() {
     this.pictures.settle(this.logs);
-    for (const feature of [this.push, this.incidents, this.absences, this.pins, this.saved, this.preview]) feature.tick();
+    for (const feature of [this.push, this.incidents, this.callable, this.absences, this.pins, this.saved, this.preview]) feature.tick();
   }
 
   hasWork() {

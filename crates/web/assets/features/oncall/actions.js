@@ -15,7 +15,8 @@ export const listIncidentKinds = (incidents, showNotice) => ({
   page: {
     describe: ({ value }) => `Page ${value || 'whoever is on call'}`,
     failure: 'Your page has failed',
-    explain: ({ code = '', reason }, { value = '' }) => explain(code, reason, value),
+    explain: ({ code = '', reason }, { value = '' }) =>
+      code === 'NOT_A_MEMBER' && !value ? 'Only its members can page this room.' : explain(code, reason, value),
     isUrgent: true,
     listLanes: () => [],
     toRequest: ({ chat, value = '', text }) => ['trigger', chat, value, '', text],

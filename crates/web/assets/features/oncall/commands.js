@@ -8,22 +8,22 @@ import { question, showDialog } from '../../widgets/dialogs.js';
 import { describeLeftOut } from './answers.js';
 import { endSnooze } from './incident-actions.js';
 import { addOverride } from './override-forms.js';
-import { chooseRoomToPage, isNoRoom, knownOnCall } from './page-target.js';
+import { chooseRoomToPage, classifyRoom, knownOnCall } from './page-target.js';
 import { coverFields, fetchShifts } from './shifts.js';
 import { askAboutAfternoon, parseDuration, parsePeriod, parseTime, printHours, splitHours } from './typed.js';
 import { makeWaitingAlerts } from './waiting-alerts.js';
-import { describeHours, describeTypedPeriod, formatTime, named } from './wording.js';
+import { WAITING_FOR_CONNECTION, describeHours, describeSentPage, describeTypedPeriod, formatTime, named } from './wording.js';
+import { parseTiming } from './working-days.js';
 
-const WAITING = 'There is no connection. This will be sent as soon as it is back';
 const ID = /^#?\d{1,15}$/;
 
 /** Says so if a command has to wait for the connection. Only those about incidents outlast a reload. @param {Talk} talk @param {Acts} acts */
-function warnIfOffline(talk, acts, isStored = true) {
-  if (!talk.isIn || !talk.hasQuorum) acts.showNotice(`${WAITING}${isStored ? '' : ', if you leave this tab open'}.`);
+export function warnIfOffline(talk, acts, isStored = true) {
+  if (!talk.isIn || !talk.hasQuorum) acts.showNotice(`${WAITING_FOR_CONNECTION}${isStored ? '' : ', if you leave this tab open'}.`);
 }
 
 /** @param {string} typed */
-const asAccount = (typed) => asName(foldName(typed).replace(/^@/, ''));
+export const asAccount = (typed) => asName(foldName(typed).replace(/^@/, ''));
 
 /** `/page [#room] [@name] text` @type {Command} */
 export async function page(talk, acts, typed) {
@@ -31,7 +31,9 @@ export async function page(talk, acts, typed) {
   const here = talk.open.startsWith('#') ? talk.open : '';
   if (!problem)
     return room || here ? pageRoom(talk, acts, room || here, rest) : '/page works only in a room, or with its name: /page #ops text.';
-  if (!here || !(await isNoRoom(talk, room))) return `${problem} Nobody was paged.`;
+  const kind = await classifyRoom(talk, room);
+  if (kind === 'callable') return pageRoom(talk, acts, room, rest);
+  if (!here || kind === 'members only') return `${problem} Nobody was paged.`;
   const note = `${inside(typed.split(/\s/)[0])} is none of your rooms, so it would be a part of the text.`;
   return (await question(`Page ${inside(here)}?`, `Page ${inside(here)}`, [], note))
     ? pageRoom(talk, acts, here, typed)
@@ -43,18 +45,19 @@ async function pageRoom(talk, acts, room, rest) {
   const [, mention = '', text] = /** @type {string[]} */ (rest.match(/^(?:@(\S+?)[,:]?(?:\s+|$))?(.*)$/s));
   const name = asAccount(mention);
   if (mention && !name) return `No account is called ${inside(mention)}.`;
+  if (mention && !talk.chats.get(room)) return `Only members of ${inside(room)} can page a person there. Leave out the name.`;
   if (!asText(text)) return 'Say what is wrong: /page text, or /page @name text.';
   const target = name || knownOnCall(talk, room) ? room : await chooseRoomToPage(talk, room);
   if (!target) return 'Nobody was paged.';
   warnIfOffline(talk, acts);
   acts.sent();
   const result = await talk.incidents.trigger(target, name, text);
-  if (!result.problem && target !== talk.open) acts.showNotice(`You triggered an incident in ${inside(target)}.`);
+  if (!result.problem && target !== talk.open) acts.showNotice(describeSentPage(target, Boolean(talk.chats.get(target))));
   return result.problem;
 }
 
 /** @param {string} typed */
-const splitWords = (typed) => typed.split(/[\s,]+/).filter(Boolean);
+export const splitWords = (typed) => typed.split(/[\s,]+/).filter(Boolean);
 /** @param {number} count */
 const countIncidents = (count) => `${count} incident${count === 1 ? '' : 's'}`;
 
@@ -146,14 +149,14 @@ export function splitRoom(talk, typed) {
 }
 
 /** Makes a command for the room that it names, or else the open one. @param {(talk: Talk, acts: Acts, room: string, typed: string) => Promise<string>} run @returns {Command} */
-const inRoom = (run) => async (talk, acts, typed) => {
+export const inRoom = (run) => async (talk, acts, typed) => {
   const { room, rest, problem } = splitRoom(talk, typed);
   if (!problem && !room && !talk.open.startsWith('#')) return 'Type this in a room, or name one after the command, such as #ops.';
   return problem || run(talk, acts, room || talk.open, rest);
 };
 
 /** @param {Talk} talk @param {Acts} acts @param {Fields} request @param {string} confirmation @param {string} [account] */
-async function changeSchedule(talk, acts, request, confirmation, account) {
+export async function changeSchedule(talk, acts, request, confirmation, account) {
   warnIfOffline(talk, acts, false);
   const problem = await talk.schedule.change(request, account);
   if (!problem) acts.showNotice(confirmation);
@@ -210,11 +213,15 @@ export const override = inRoom(async (talk, acts, room, typed) => {
   return changeSchedule(talk, acts, ['override', room, name, ...period], `${named(name)} is on call ${describeTypedPeriod(times)}.`, name);
 });
 
-/** `/rotation [#room] name… [now]` opens the form, whose preview takes the place of the terminal's `now`. */
+/** `/rotation [#room] name… [every timing] [now]` opens the form, whose preview takes the place of the terminal's `now`. */
 export const rotation = inRoom(async (talk, acts, room, typed) => {
-  const names = splitWords(typed.replace(/\s+now$/i, '')).map(asAccount);
+  const [people, typedTiming] = typed.replace(/\s+now$/i, '').split(/(?:^|\s+)every\s+(?=\d)/i);
+  const names = splitWords(people).map(asAccount);
   if (names.includes('')) return 'Type the names in today’s order, such as /rotation anna bob carol.';
-  acts.showOnCall(room, names);
+  const timing = typedTiming ? parseTiming(typedTiming) : undefined;
+  if (typedTiming && !timing)
+    return 'Type the length of a shift and its start, such as every 1w 2027-01-04T09:00, or every 1d mon-fri 2027-01-04T09:00.';
+  acts.showOnCall(room, names, timing);
   return '';
 });
 
@@ -291,7 +298,7 @@ export const hours = inRoom(async (talk, acts, room, typed) => {
 });
 
 /** @param {Acts} acts @param {string} room */
-function showSettings(acts, room) {
+export function showSettings(acts, room) {
   acts.showOnCallView('Schedule', { room, opensSettings: true });
   return '';
 }

@@ -4,8 +4,8 @@
 import { showForm } from '../../widgets/dialogs.js';
 import { el } from '../../widgets/dom.js';
 import { labelControl, onSubmit } from '../../widgets/forms.js';
-import { deviceZone, parseDuration } from './typed.js';
-import { formatDuration } from './wording.js';
+import { WEEKDAYS, deviceZone, parseDuration } from './typed.js';
+import { capitalise, formatDuration } from './wording.js';
 
 /** The value of the choice that shows a field for any duration. */
 const OTHER = 'other';
@@ -39,6 +39,16 @@ export function durationField(label, common, value, special = {}) {
   const element = labelControl(label, select);
   element.append(other);
   return { element, select, read: () => (select.value === OTHER ? parseDuration(other.value) : select.value) };
+}
+
+/** Offers the days of the week, of which at least one must be chosen. @param {string} legend @param {string[]} days */
+export function daysField(legend, days) {
+  const boxes = WEEKDAYS.map((day) => el('input', { type: 'checkbox', value: day, checked: days.includes(day) }));
+  const labels = boxes.map((box) => el('label', {}, box, capitalise(box.value)));
+  const element = el('fieldset', {}, el('legend', {}, legend), el('div', { className: 'choices weekdays' }, ...labels));
+  const read = () => boxes.filter(({ checked }) => checked).map(({ value }) => value);
+  element.onchange = () => boxes[0].setCustomValidity(read().length ? '' : 'Choose at least one day.');
+  return { element, read };
 }
 
 /** Shows a form that stays open until `save` reports no problem. @param {string} title @param {string} action @param {Node[]} parts @param {() => Promise<string>} save */

@@ -3,14 +3,15 @@
 
 import { button, el } from '../../widgets/dom.js';
 import { labelControl, textField } from '../../widgets/forms.js';
-import { choice, durationField, pair, showSavingForm, zoneChoice } from './fields.js';
+import { choice, daysField, durationField, pair, showSavingForm, zoneChoice } from './fields.js';
 import { hint } from './sections.js';
 import { PERIODS_MAX, WEEKDAYS, printHours, splitHours } from './typed.js';
 import { makeWaitingAlerts } from './waiting-alerts.js';
-import { capitalise, toLocalInput } from './wording.js';
+import { toLocalInput } from './wording.js';
+import { WORKING_DAYS } from './working-days.js';
 
 const DAY = 86_400_000;
-const OFFICE_HOURS = { days: WEEKDAYS.slice(0, 5), from: '09:00', until: '17:00' };
+const OFFICE_HOURS = { days: WORKING_DAYS, from: '09:00', until: '17:00' };
 const WEEKEND = { days: WEEKDAYS.slice(5), from: '00:00', until: '24:00' };
 /** @type {Texts} */
 const SCOPES = { all: 'Incidents of any severity', warnings: 'Only warning and info' };
@@ -45,19 +46,17 @@ export function planMaintenance(talk, room) {
 
 /** The fields of one period of paging hours. @param {WeeklyPeriod} period @param {() => void} [remove] */
 function periodFields(period, remove) {
-  const boxes = WEEKDAYS.map((day) => el('input', { type: 'checkbox', value: day, checked: period.days.includes(day) }));
-  const labels = boxes.map((box) => el('label', {}, box, capitalise(box.value)));
+  const days = daysField('Days', period.days);
   const from = textField('From', { type: 'time', required: true, value: period.from });
   const until = textField('Until', { type: 'time', required: true, value: period.until.replace('24:', '00:') });
   const element = el(
     'div',
     { className: 'period' },
-    el('fieldset', {}, el('legend', {}, 'Days'), el('div', { className: 'choices weekdays' }, ...labels)),
+    days.element,
     pair(from.row, until.row),
     remove ? button('Remove this period', { className: 'bad quiet', onclick: remove }) : '',
   );
-  const days = () => boxes.filter(({ checked }) => checked).map(({ value }) => value);
-  return { element, read: () => ({ days: days(), from: from.input.value, until: until.input.value.replace('00:00', '24:00') }) };
+  return { element, read: () => ({ days: days.read(), from: from.input.value, until: until.input.value.replace('00:00', '24:00') }) };
 }
 
 /** @param {Talk} talk @param {string} room @param {string} setting @param {boolean} holdsOnlyWarnings */
@@ -101,7 +100,6 @@ export function editHours(talk, room, setting, holdsOnlyWarnings) {
   ];
   showSavingForm(`Paging hours of ${room}`, 'Save', parts, async () => {
     const periods = [...rows].map(({ read }) => read());
-    if (periods.some(({ days }) => !days.length)) return 'Choose at least one day.';
     if (periods.some(({ from, until }) => from === until)) return 'Choose two different times, or midnight twice for whole days.';
     // The scope comes first, so that new hours never hold an outage for a moment.
     const problem = scope.value === savedScope ? '' : await talk.schedule.change(['set', room, 'hours_for', scope.value]);

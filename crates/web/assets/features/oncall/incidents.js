@@ -375,6 +375,8 @@ export class Incidents {
   /** The person's page has opened an incident. @param {Action} action @param {Reply} reply */
   onTriggered({ chat: room, text }, { fields = [] }) {
     const { talk } = this;
+    // A caller cannot read the incident. If the account's rooms are merely not listed yet, the list of incidents has it.
+    if (!talk.chats.get(room)) return this.list();
     const line = { id: Number(fields[2]), from: talk.me, to: room, time: Date.parse(fields[4]), text };
     talk.logs.add(room, line);
     talk.chats.count(line);

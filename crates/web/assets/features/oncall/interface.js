@@ -43,7 +43,7 @@ export function setUpOnCall(talk, connection, acts, notify) {
   }
 
   /** With `names`, it opens the rotation's form with that order instead. @type {Acts['showOnCall']} */
-  const showRoom = (room, names) => (names ? editRotation(talk, acts, room, names) : view.show('Schedule', { room }));
+  const showRoom = (room, names, timing) => (names ? editRotation(talk, acts, room, names, timing) : view.show('Schedule', { room }));
 
   function forget() {
     card.forget();

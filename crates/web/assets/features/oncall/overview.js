@@ -5,6 +5,7 @@ import { openPhoneGuide } from '../phones/guide.js';
 import { showForm } from '../../widgets/dialogs.js';
 import { button, el } from '../../widgets/dom.js';
 import { labelControl } from '../../widgets/forms.js';
+import { callableParts } from './callers.js';
 import { choice } from './fields.js';
 import { addAbsence, showOwnCalendar } from './own-forms.js';
 import { makeRoomSchedule } from './room-schedule.js';
@@ -87,7 +88,9 @@ export function makeScheduleTab(talk, acts) {
     const rooms = [...new Set([first, ...talk.schedule.inUse.map(([room]) => room)])].filter(Boolean);
     const note = describeNone(talk, 'None of your rooms has a rotation yet.');
     drawParts(element, [
+      ...(first ? [] : callableParts(talk, acts)),
       ...(rooms.length ? rooms.map(drawCard) : [part('none', note, () => hint(note))]),
+      ...(first ? callableParts(talk, acts) : []),
       ...absencesParts(talk, acts, rooms),
       part('own', Boolean(talk.schedule.absences), makeButtons),
     ]);
@@ -97,6 +100,7 @@ export function makeScheduleTab(talk, acts) {
   /** @param {OnCallOptions} options */
   function open({ room = '', opensSettings }) {
     first = room;
+    talk.callable.refresh();
     cards.clear();
     element.replaceChildren();
     if (opensSettings) openSettings(room);

@@ -9,7 +9,7 @@ import { choice, pair, showSavingForm } from './fields.js';
 import { coverShift } from './override-forms.js';
 import { change, query } from './requests.js';
 import { hint, person, row, rowList } from './sections.js';
-import { findDoubleShift, previewAbsence } from './shifts.js';
+import { findDoubleShift, listScheduled, previewAbsence } from './shifts.js';
 import { describePeriod, named, toLocalInput } from './wording.js';
 
 const COVERS_SHOWN = 8;
@@ -54,7 +54,7 @@ function warnOfDoubleShift(talk, acts, cover, absent, swapped) {
 
 /** @param {Talk} talk @param {Acts} acts */
 export function addAbsence(talk, acts) {
-  const who = choice([talk.me, ...talk.schedule.inUse.flatMap(([, { names }]) => names).sort()], talk.me);
+  const who = choice([talk.me, ...talk.schedule.inUse.flatMap(([, schedule]) => listScheduled(schedule)).sort()], talk.me);
   const request = () => ['absence', ...(who.value === talk.me ? [] : ['for', who.value])];
   const first = textField('First day', { type: 'date', required: true, min: dayInput(0), value: dayInput(1) });
   const last = textField('Last day', { type: 'date', required: true, min: dayInput(0), value: dayInput(7) });

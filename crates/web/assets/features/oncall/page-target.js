@@ -16,8 +16,16 @@ async function askOnCall(talk, room) {
   return Promise.race([query(talk, ['oncall', room]), new Promise((resolve) => setTimeout(resolve, ANSWER_WITHIN))]);
 }
 
-/** Whether a name that is none of the account's rooms may be no room at all. @param {Talk} talk @param {string} name */
-export const isNoRoom = async (talk, name) => !name || (await askOnCall(talk, name))?.code !== 'NOT_A_MEMBER';
+/**
+ * Finds out what a name is that is none of the account's rooms: a room that takes callers, one that does not, or perhaps no room at all.
+ * @param {Talk} talk @param {string} name @returns {Promise<'callable' | 'members only' | 'unknown'>}
+ */
+export async function classifyRoom(talk, name) {
+  const reply = name ? await askOnCall(talk, name) : undefined;
+  if (reply?.code === 'NOT_A_MEMBER') return 'members only';
+  const isAnswered = reply && reply.code !== 'UNREACHABLE';
+  return (isAnswered ? !reply.code : talk.callable.has(name)) ? 'callable' : 'unknown';
+}
 
 /** Resolves with an empty text if nobody is on call, and with nothing if that is not known. @param {Talk} talk @param {string} room */
 async function findOnCall(talk, room) {

@@ -5,6 +5,7 @@ import { sentence } from '../../connection/wire.js';
 import { warnAboutPeople, warnAboutRoom } from '../phones/reach.js';
 import { button, el } from '../../widgets/dom.js';
 import { entriesPart } from './entries.js';
+import { makeSkippedWarning } from './escalation-form.js';
 import { addOverride } from './override-forms.js';
 import { NO_CONNECTION, fetchMembers } from './requests.js';
 import { editRotation } from './rotation-form.js';
@@ -54,8 +55,12 @@ export function makeRoomSchedule(talk, acts, room, openSettings) {
       warnAboutPeople(schedule.reach, (name) => isOnDutySoon(schedule, name, now)),
     ];
     if (!schedule.names.length && owner === undefined && talk.isIn && talk.hasQuorum) fetchOwner();
+    const { escalation, order, skipped = [] } = schedule;
+    const paged = escalation && order.length > 2 ? `Paging order: ${order.map(({ name }) => named(name)).join(', ')}` : '';
     return [
       part('duty', duty, () => hint(duty)),
+      ...(paged ? [part('order', paged, () => hint(paged))] : []),
+      ...(skipped.length ? [part('skipped', [skipped, talk.people.version], () => makeSkippedWarning(talk, acts, room, skipped))] : []),
       ...cautions.filter(Boolean).map((text) => part('caution', text, () => el('p', { className: 'caution' }, text))),
       ...(schedule.names.length ? [] : [part('offer', [owner, hasShifts(schedule)], () => makeOffer(hasShifts(schedule)))]),
       ...(hasShifts(schedule) ? [timelinePart(schedule, now)] : []),

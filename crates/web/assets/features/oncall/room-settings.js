@@ -1,17 +1,29 @@
 // @ts-check
-// The dialog with a room's on-call settings: its paging order, rotation, holds, monitors and calendar.
+// The dialog with a room's on-call settings: its rotation, escalation, paging order, holds, callers, monitors and calendar.
 
 import { openAddIntegration, openIntegrations } from '../integrations/dialog.js';
 import { openPhoneGuide } from '../phones/guide.js';
 import { describeGap, describeTested } from '../phones/reach.js';
 import { showDialog } from '../../widgets/dialogs.js';
 import { button, el } from '../../widgets/dom.js';
+import { makeCallersSetting } from './callers.js';
+import { editEscalation, makeSkippedWarning } from './escalation-form.js';
+import { describeEscalation } from './escalation.js';
 import { editHours, editMaintenance, planMaintenance } from './hold-forms.js';
 import { fetchMembers } from './requests.js';
 import { editRotation } from './rotation-form.js';
 import { drawParts, hint, part, person, removeButton, row, rowList, section } from './sections.js';
 import { hasShifts } from './shifts.js';
-import { describeAbsence, describeHours, describePeriod, formatDuration, formatShortTime, named, splitStart } from './wording.js';
+import {
+  describeAbsence,
+  describeHours,
+  describePeriod,
+  describeShift,
+  formatDuration,
+  formatShortTime,
+  named,
+  splitStart,
+} from './wording.js';
 
 /** @param {string} text */
 const address = (text) => el('code', { className: 'address' }, text);
@@ -74,7 +86,7 @@ export function openRoomSettings(talk, acts, room) {
     const facts = [
       ...(shift
         ? [
-            ['Shift length', formatDuration(shift)],
+            ['Shift length', describeShift(shift)],
             ['First shift', `${local.replace('T', ' ')}, ${zone}`],
           ]
         : []),
@@ -85,7 +97,22 @@ export function openRoomSettings(talk, acts, room) {
       'Rotation',
       owner === talk.me ? action : '',
       el('dl', {}, ...facts.flatMap(([term, value]) => [el('dt', {}, term), el('dd', {}, value)])),
-      owner && owner !== talk.me ? hint(`Only the owner of the room, ${named(owner)}, can change these and the paging hours.`) : '',
+      owner && owner !== talk.me
+        ? hint(`Only the owner of the room, ${named(owner)}, can change these, the escalation, the paging hours and who may page.`)
+        : '',
+    );
+  }
+
+  /** @param {RoomSchedule} schedule */
+  function makeEscalation({ escalation, skipped = [] }) {
+    const label = escalation ? 'Edit' : 'Set';
+    const edit = button(label, { ariaLabel: `${label} escalation`, onclick: () => editEscalation(talk, acts, room) });
+    const offer = owner === talk.me && !escalation ? ' A lead, a manager or another team can come in between.' : '';
+    return section(
+      'Escalation',
+      owner === talk.me ? edit : '',
+      hint(`${describeEscalation(escalation)}${offer}`),
+      skipped.length ? makeSkippedWarning(talk, acts, room, skipped) : '',
     );
   }
 
@@ -153,13 +180,18 @@ export function openRoomSettings(talk, acts, room) {
 
   /** @param {RoomSchedule} schedule */
   function listParts(schedule) {
-    const { order, names, shift, start, escalate, ackTimeout } = schedule;
+    const { order, names, shift, start, escalate, ackTimeout, escalation, skipped, takesCallers = false } = schedule;
     const { version } = talk.people;
+    const callers = { takesCallers, isOwner: owner === talk.me };
     return [
       part('settings', [names, shift, start, escalate, ackTimeout, owner, version], () => makeSettings(schedule)),
+      ...(hasShifts(schedule) || escalation
+        ? [part('escalation', [escalation, skipped, owner, version], () => makeEscalation(schedule))]
+        : []),
       part('order', [order, version, schedule.reach, schedule.outlook?.absences], () => makeOrder(schedule)),
       part('maintenance', [schedule.maintenance, schedule.outlook?.planned, version], () => makeMaintenance(schedule)),
       part('hours', [schedule.hours, schedule.holdsOnlyWarnings, owner], () => makeHours(schedule)),
+      part('callers', callers, () => makeCallersSetting(talk, acts, room, callers)),
       part('monitors', mayAddKeys(), makeMonitors),
       ...(hasShifts(schedule) ? [part('calendar', mayAddKeys(), makeCalendar)] : []),
     ];

@@ -1,83 +1,40 @@
 // @ts-check
 // The dialog that edits a room's rotation. It lists the people in today's order, and previews the shifts before they are saved.
 
-import { avatar } from '../../widgets/avatar.js';
-import { all, button, el, put, said, sync } from '../../widgets/dom.js';
+import { el, put } from '../../widgets/dom.js';
 import { labelControl } from '../../widgets/forms.js';
-import { icon } from '../../widgets/icons.js';
-import { durationField, pair, showSavingForm, zoneChoice } from './fields.js';
+import { describeEscalation } from './escalation.js';
+import { daysField, durationField, pair, showSavingForm, zoneChoice } from './fields.js';
+import { orderField } from './order-field.js';
 import { fetchCandidates, labelPerson } from './person-choice.js';
 import { NO_CONNECTION } from './requests.js';
 import { hint, person, row, rowList } from './sections.js';
 import { fetchEntries, fetchSchedule, fetchShifts } from './shifts.js';
 import { describeEntry, describeHandover, describePeriod, named, splitStart, toLocalInput } from './wording.js';
+import { WORKING_DAYS, printDailyShift, splitShift, warnAboutWeekend } from './working-days.js';
 
 /** The preview has one round and one more shift, within these limits. */
 const PREVIEW_MIN = 4;
 const PREVIEW_MAX = 12;
+/** Stands for daily shifts on chosen days in the choice of a shift's length. */
+const SOME_DAYS = 'days';
 
-/** A list of people that can be reordered, and a choice of those to add. @param {string[]} names is changed in place @param {string[]} members @param {(name: string) => string} label @param {() => void} changed */
-function orderField(names, members, label, changed) {
-  const list = el('ol', { className: 'order', ariaLabel: 'On-call order' });
-  const add = el('select', { ariaLabel: 'Add a person' });
-
-  /** @param {string} name @param {number} step */
-  function move(name, step) {
-    const at = names.indexOf(name);
-    if (!names[at + step]) return;
-    [names[at], names[at + step]] = [names[at + step], name];
-    const focused = all(':focus', list);
-    draw();
-    changed();
-    focused[0]?.focus();
-  }
-
-  /** @param {string} name */
-  function remove(name) {
-    names.splice(names.indexOf(name), 1);
-    draw();
-    changed();
-    add.focus();
-  }
-
-  /** @param {{ key: string }} person */
-  function makeRow({ key }) {
-    const tool = (/** @type {string} */ sign, /** @type {string} */ label, /** @type {() => void} */ onclick) =>
-      button(icon(sign), { className: 'icon', ariaLabel: label, title: label, onclick });
-    const tools = [
-      tool('up', `Move ${key} up`, () => move(key, -1)),
-      tool('down', `Move ${key} down`, () => move(key, 1)),
-      tool('close', `Remove ${key}`, () => remove(key)),
-    ];
-    return el('li', {}, avatar(key), said('span', 'name', key), ...tools);
-  }
-
-  function draw() {
-    sync(
-      list,
-      names.map((key) => ({ key })),
-      makeRow,
-      (row, { key }) => {
-        row.children[2].ariaDisabled = `${key === names[0]}`;
-        row.children[3].ariaDisabled = `${key === names.at(-1)}`;
-      },
-    );
+/** @param {string[]} names is changed in place @param {string[]} members @param {(name: string) => string} label @param {RoomSchedule} schedule @param {() => void} changed */
+function peopleField(names, members, label, { escalation }, changed) {
+  function makeOptions() {
     const others = members.filter((name) => !names.includes(name));
-    add.replaceChildren(
+    return [
       el('option', { value: '' }, others.length ? 'Add a person…' : 'All members are in the rotation'),
       ...others.map((name) => el('option', { value: name }, label(name))),
-    );
+    ];
   }
-
-  add.onchange = () => {
-    if (add.value) names.push(add.value);
-    draw();
-  };
-  draw();
-  const note = hint(
-    'This is today’s order: the first person has the current shift, and then moves to the end. An incident pages them from top to bottom.',
+  const paging = escalation ? describeEscalation(escalation) : 'An incident pages them from top to bottom.';
+  return el(
+    'div',
+    { className: 'field' },
+    hint(`This is today’s order: the first person has the current shift, and then moves to the end. ${paging}`),
+    ...orderField(names, { label: 'On-call order', addLabel: 'Add a person', makeOptions }, changed),
   );
-  return el('div', { className: 'field' }, note, list, add);
 }
 
 /** Asks what an unsaved rotation would change. Without one, it tells the shifts as they are. @param {Talk} talk @param {string} room @param {string[]} [unsaved] */
@@ -101,12 +58,16 @@ async function fetchPreview(talk, room, unsaved) {
   return { ...after, ...describeHandover(before.shifts[0], after.shifts[0], Date.now()) };
 }
 
-/** The fields for the length and the start of the shifts. @param {RoomSchedule} schedule */
-function timingFields(schedule) {
-  const before = splitStart(schedule.start);
-  const shift = durationField('Shift length', ['12h', '1d', '1w', '2w', ''], schedule.names.length ? schedule.shift : '1w', {
+/** The fields for the length and the start of the shifts. @param {Timing} initial */
+function timingFields(initial) {
+  const before = splitStart(initial.start);
+  const saved = splitShift(initial.shift);
+  const shift = durationField('Shift length', ['12h', '1d', SOME_DAYS, '1w', '2w', ''], saved.days.length ? SOME_DAYS : saved.length, {
+    [SOME_DAYS]: '1 day, on working days',
     '': 'No shifts (fixed order)',
   });
+  const days = daysField('Hand off on', saved.days.length ? saved.days : WORKING_DAYS);
+  days.element.append(el('small', {}, 'A shift lasts until the next handoff, also over a weekend. Paging hours can hold pages then.'));
   const start = el('input', {
     type: 'datetime-local',
     required: true,
@@ -114,19 +75,27 @@ function timingFields(schedule) {
   });
   const zone = zoneChoice(before.zone || undefined);
   const timing = pair(labelControl('First shift starts', start), labelControl('Time zone', zone));
-  const showTiming = () => (timing.hidden = start.disabled = !shift.select.value);
+  const hasDays = () => shift.select.value === SOME_DAYS;
+  function showTiming() {
+    timing.hidden = start.disabled = !shift.select.value;
+    days.element.hidden = days.element.disabled = !hasDays();
+  }
   shift.select.addEventListener('change', showTiming);
   showTiming();
+  const readShift = () => (hasDays() ? printDailyShift(days.read()) : shift.read());
   return {
-    elements: [shift.element, timing],
-    isComplete: () => !shift.select.value || Boolean(shift.read() && start.value),
-    read: () => (shift.read() ? [shift.read(), `${start.value}[${zone.value}]`] : []),
+    shiftFields: [shift.element, days.element],
+    startFields: timing,
+    isComplete: () => !shift.select.value || Boolean(shift.read() && start.value && (!hasDays() || days.read().length)),
+    readShift,
+    read: () => (readShift() ? [readShift(), `${start.value}[${zone.value}]`] : []),
   };
 }
 
-/** `turns` is today's order. @param {Talk} talk @param {string} room @param {RoomSchedule} schedule @param {{ names: string[], members: string[], reach?: import('../phones/reach.js').Reach, turns: string[] }} people */
-function showRotationForm(talk, room, schedule, { names, members, reach, turns }) {
-  const timing = timingFields(schedule);
+/** `turns` is today's order. @param {Talk} talk @param {string} room @param {RoomSchedule} schedule @param {{ names: string[], members: string[], reach?: import('../phones/reach.js').Reach, turns: string[] }} people @param {Timing} [proposed] */
+function showRotationForm(talk, room, schedule, { names, members, reach, turns }, proposed) {
+  const current = timingFields({ shift: schedule.names.length ? schedule.shift : '1w', start: schedule.start });
+  const timing = proposed ? timingFields({ shift: proposed.shift, start: proposed.start || schedule.start }) : current;
   const escalate = durationField('Page the next person after', ['1m', '2m', '5m', '10m', '15m', '30m'], schedule.escalate);
   const ackTimeout = durationField('An acknowledgement lasts', ['30m', '1h', '4h', '1d', '0'], schedule.ackTimeout, {
     0: 'Until resolved',
@@ -134,14 +103,16 @@ function showRotationForm(talk, room, schedule, { names, members, reach, turns }
   const verdict = el('p', { role: 'status' });
   const shifts = rowList([]);
   const outdated = el('p', { className: 'caution', ariaLive: 'polite' });
-  const fieldsOf = (/** @type {string[]} */ order) => [order.join(), ...(order.length ? timing.read() : [])];
+  const weekend = el('p', { className: 'caution', ariaLive: 'polite' });
+  const fieldsOf = (/** @type {string[]} */ order, { read } = timing) => [order.join(), ...(order.length ? read() : [])];
   /** Each setting as the form had it when it agreed with the server. @type {Texts} */
-  const saved = { rotation: fieldsOf(turns).join('|'), escalate: schedule.escalate, ack_timeout: schedule.ackTimeout };
+  const saved = { rotation: fieldsOf(turns, current).join('|'), escalate: schedule.escalate, ack_timeout: schedule.ackTimeout };
   const readUnsaved = () => (fieldsOf(names).join('|') === saved.rotation ? undefined : fieldsOf(names));
   let previews = 0;
 
   async function preview() {
     if (!timing.isComplete()) return undefined;
+    put(weekend, warnAboutWeekend(timing.readShift(), names.length));
     const own = ++previews;
     const result = await fetchPreview(talk, room, readUnsaved());
     const entries = (await fetchEntries(talk, room, result.rotation))?.filter(({ isOutdated }) => isOutdated) ?? [];
@@ -192,8 +163,10 @@ function showRotationForm(talk, room, schedule, { names, members, reach, turns }
     outdated,
   );
   const parts = [
-    orderField(names, members, (name) => labelPerson(reach, name), preview),
-    ...timing.elements,
+    peopleField(names, members, (name) => labelPerson(reach, name), schedule, preview),
+    ...timing.shiftFields,
+    weekend,
+    timing.startFields,
     pair(escalate.element, ackTimeout.element),
     outcome,
   ];
@@ -204,8 +177,8 @@ function showRotationForm(talk, room, schedule, { names, members, reach, turns }
   preview();
 }
 
-/** `proposed` replaces today's order in the form. @param {Talk} talk @param {Acts} acts @param {string} room @param {string[]} proposed */
-export async function editRotation(talk, acts, room, proposed = []) {
+/** `proposed` replaces today's order in the form, and `timing` the room's. @param {Talk} talk @param {Acts} acts @param {string} room @param {string[]} proposed @param {Timing} [timing] */
+export async function editRotation(talk, acts, room, proposed = [], timing = undefined) {
   const [today, schedule, { members, owner, problem, reach }] = await Promise.all([
     fetchShifts(talk, room, 1),
     fetchSchedule(talk, room, Date.now()),
@@ -215,5 +188,5 @@ export async function editRotation(talk, acts, room, proposed = []) {
   if (owner !== talk.me) return acts.fail(`Only the owner of the room, ${named(owner)}, can change its rotation.`);
   const { turns } = today;
   const names = [proposed, turns].find(({ length }) => length) ?? [talk.me];
-  showRotationForm(talk, room, schedule, { names: [...new Set(names)], members, reach, turns });
+  showRotationForm(talk, room, schedule, { names: [...new Set(names)], members, reach, turns }, timing);
 }

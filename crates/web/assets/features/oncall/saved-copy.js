@@ -1,5 +1,6 @@
 // @ts-check
-// The copy of the unresolved incidents and the schedules in the browser's storage, which is shown until a replica answers. Pure.
+// The copy of the unresolved incidents, the schedules and the rooms that take callers in the browser's storage, which is shown until a
+// replica answers. Pure.
 
 export const SAVED_ON_CALL = 'oncall';
 /** A change is saved after this time at the latest. Without a change, the copy's time is renewed at the longer interval. */
@@ -33,27 +34,28 @@ export class SavedOnCall {
 
   /** Loads the copy. */
   restore() {
-    const { keep, incidents, schedule } = this.talk;
+    const { keep, incidents, schedule, callable } = this.talk;
     const copy = JSON.parse(JSON.stringify(keep.get(SAVED_ON_CALL, {})), reviveInfinity);
     this.currentAt = this.savedAt = copy.currentAt ?? 0;
     for (const saved of copy.incidents ?? []) Object.assign(incidents.meet(saved.id, saved.room), saved);
     schedule.rooms = new Map(copy.rooms);
+    callable.rooms = copy.callable ?? [];
   }
 
   /** Saves the copy if that is due. @param {number} now the wall clock */
   update(now) {
-    const { incidents, schedule } = this.talk;
+    const { incidents, schedule, callable } = this.talk;
     if (incidents.isCurrent) this.currentAt = now;
-    const isChanged = this.savedVersion !== incidents.version + schedule.version;
+    const isChanged = this.savedVersion !== incidents.version + schedule.version + callable.version;
     if (Math.abs(now - this.savedAt) >= (isChanged ? SAVE_EVERY : STAMP_EVERY)) this.save(now);
   }
 
   /** @param {number} now */
   save(now) {
-    const { keep, me, incidents, schedule } = this.talk;
+    const { keep, me, incidents, schedule, callable } = this.talk;
     if (!incidents.isListed || keep.get('name') !== me) return;
     this.savedAt = now;
-    this.savedVersion = incidents.version + schedule.version;
+    this.savedVersion = incidents.version + schedule.version + callable.version;
     // Another tab may still have a connection.
     if (!incidents.isCurrent && keep.get(SAVED_ON_CALL)?.currentAt > this.currentAt) return;
     const open = incidents.open.slice(-INCIDENTS_MAX).map(({ id, room, state, name, text, severity, result, expiresAt, card }) => ({
@@ -70,6 +72,7 @@ export class SavedOnCall {
     const rooms = schedule.inUse.slice(0, ROOMS_MAX);
     // If the new copy does not fit, the old one must not stay: it may have an erased text.
     keep.set(SAVED_ON_CALL);
-    if (open.length || rooms.length) keep.set(SAVED_ON_CALL, { currentAt: this.currentAt, incidents: open, rooms });
+    const copy = { currentAt: this.currentAt, incidents: open, rooms, callable: callable.rooms.slice(0, ROOMS_MAX) };
+    if (open.length || rooms.length || copy.callable.length) keep.set(SAVED_ON_CALL, copy);
   }
 }

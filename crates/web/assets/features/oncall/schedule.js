@@ -4,7 +4,7 @@
 import { PAGER } from '../../connection/wire.js';
 import { fetchReach, hasNoTestedPhone, lacksPhone } from '../phones/reach.js';
 import { change } from './requests.js';
-import { fetchAbsences, fetchEntries, fetchHeartbeats, fetchOutlook, fetchSchedule, hasShifts, isInUse } from './shifts.js';
+import { fetchAbsences, fetchEntries, fetchHeartbeats, fetchOutlook, fetchSchedule, hasShifts, isInUse, listScheduled } from './shifts.js';
 
 /** If this device's clock is ahead, the next change is asked for again, less often the longer it seems overdue. */
 const ASK_AGAIN_MIN = 2000;
@@ -102,7 +102,7 @@ export class Schedule {
   }
 
   /** Has a room fetched again. @param {string} room */
-  #invalidate(room) {
+  invalidate(room) {
     this.checked.delete(room);
     this.#paging.add(room);
   }
@@ -117,20 +117,20 @@ export class Schedule {
   /** @param {string[]} event */
   onEvent([, room, , what]) {
     // Members of a room without a rotation do not all ask whenever somebody joins.
-    if (what === 'oncall' || (MEMBER_EVENTS.includes(what) && hasShifts(this.rooms.get(room)))) this.#invalidate(room);
+    if (what === 'oncall' || (MEMBER_EVENTS.includes(what) && hasShifts(this.rooms.get(room)))) this.invalidate(room);
     if (what === 'triggered') this.#paging.add(room);
   }
 
   /** Only a notice tells of some changes, such as the suspension of the person on call. @param {Line} line */
   onMessage({ from, to }) {
     if (from !== PAGER) return;
-    this.#invalidate(to);
+    this.invalidate(to);
     this.talk.absences.expire();
   }
 
-  /** Whether an account is in the open room's rotation, or has an override there. @param {string} name */
+  /** Whether an account is in the open room's schedule. @param {string} name */
   includes(name) {
-    return Boolean(this.current?.names.includes(name) || this.current?.overrides.some((override) => override.name === name));
+    return Boolean(this.current && listScheduled(this.current).includes(name));
   }
 
   /** @param {string} room is empty unless the address names one */
@@ -246,7 +246,7 @@ export class Schedule {
   /** Sends a change of the schedule or of a heartbeat. Returns why it was refused, if it was. @param {Fields} request @param {string} [account] */
   async change(request, account) {
     const { problem } = await change(this.talk, request, account);
-    this.#invalidate(`${request[1]}`);
+    this.invalidate(`${request[1]}`);
     if (request[0] === 'absence') {
       this.refresh();
       this.talk.absences.expire();

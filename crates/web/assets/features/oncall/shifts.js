@@ -22,7 +22,7 @@ const parseShift = ([, name, from, until]) => ({ name, from: Date.parse(from) ||
 /** Parses the reply to `oncall`, which tells only the shift in progress. @param {Reply} reply @param {number} now @returns {RoomSchedule} */
 function parseSchedule({ data, fields = [] }, now) {
   const [[, names, shift, start, escalate, ackTimeout]] = linesOf(data, 'rotation');
-  const [[maintenance], [hours], [hold]] = ['maintenance', 'hours', 'hold'].map((kind) => linesOf(data, kind));
+  const [[maintenance], [hours], [hold], [then]] = ['maintenance', 'hours', 'hold', 'then'].map((kind) => linesOf(data, kind));
   const holdsOnlyWarnings = linesOf(data, 'hours_for')[0]?.[1] === 'warnings';
   const order = linesOf(data, 'oncall').map(([, name]) => ({ name }));
   return {
@@ -31,7 +31,11 @@ function parseSchedule({ data, fields = [] }, now) {
     start,
     escalate,
     ackTimeout,
+    escalation: then && { after: Number(then[1]), targets: splitNames(then[2]) },
+    skipped: linesOf(data, 'skipped').map(([, target, name, why]) => ({ target, name, why })),
+    takesCallers: linesOf(data, 'callers')[0]?.[1] === 'anyone',
     order,
+    orderUntil: parseEnd(fields[3]),
     overrides: linesOf(data, 'override').map(parseShift),
     shifts: [{ name: order[0]?.name ?? '', from: 0, until: parseEnd(fields[3]) }],
     maintenance: maintenance && { by: maintenance[1], until: parseEnd(maintenance[2]) },
@@ -90,6 +94,7 @@ export async function fetchOutlook(talk, room) {
     backups: backups.filter(({ name }) => name),
     absences: linesOf(data, 'absence').map(parseAbsence),
     planned: linesOf(data, 'planned').map(parseShift),
+    held: linesOf(data, 'held').map(([, ...fields]) => parseShift(['', '', ...fields])),
   };
 }
 
@@ -131,7 +136,9 @@ export const hasShifts = (schedule) => Boolean(schedule?.names.length || schedul
 /** Whether anything about on-call is set up in a room. @param {RoomSchedule} [schedule] */
 export const isInUse = (schedule) =>
   hasShifts(schedule) ||
-  Boolean(schedule?.heartbeats.length || schedule?.hours || schedule?.maintenance || schedule?.outlook?.planned.length);
+  Boolean(
+    schedule?.heartbeats.length || schedule?.hours || schedule?.maintenance || schedule?.takesCallers || schedule?.outlook?.planned.length,
+  );
 
 /**
  * Whether a period has ended since the schedule was fetched. If it seemed over even then, the clock of this device is ahead.
@@ -153,10 +160,12 @@ export function currentDuty(schedule, now) {
   const shifts = remainingShifts(schedule, now);
   const name = shifts[0]?.name ?? '';
   const next = shifts.find((shift) => shift.name !== name);
-  const isAlone = schedule.order.length < 2 && !schedule.overrides.length;
-  // A saved copy can be older than the shift.
-  const backup =
-    schedule.order[0]?.name === name ? schedule.order[1]?.name : remainingBackups(schedule, now).find(({ from }) => from <= now)?.name;
+  const { names, order, orderUntil = Infinity, overrides } = schedule;
+  // The targets of an escalation are in the order, but never take a shift.
+  const isAlone = order.filter((one) => names.includes(one.name)).length < 2 && !overrides.length;
+  // A saved copy can be older than the shift, or than the handoff in a room that gives the backup.
+  const isOrderCurrent = order[0]?.name === name && !hasEnded(schedule, { until: orderUntil }, now);
+  const backup = isOrderCurrent ? order[1]?.name : remainingBackups(schedule, now).find(({ from }) => from <= now)?.name;
   return {
     name,
     backup: backup ?? '',
@@ -194,5 +203,13 @@ export function isHeld(schedule, { severity, card }, now) {
 }
 
 /** Whether the verdict looks at this person, who is then in the on-call order within two weeks. @param {RoomSchedule} schedule @param {string} name @param {number} now */
-export const isOnDutySoon = ({ names, overrides }, name, now) =>
-  names.includes(name) || overrides.some((one) => one.name === name && one.from < now + 14 * 86_400_000);
+export function isOnDutySoon({ names, order, overrides, outlook }, name, now) {
+  const isSoon = (/** @type {Shift} */ one) => one.name === name && one.from < now + 14 * 86_400_000;
+  return names.includes(name) || order.some((one) => one.name === name) || [...overrides, ...(outlook?.backups ?? [])].some(isSoon);
+}
+
+/** Lists the people who are known to be in a room's on-call order, now or later. @param {RoomSchedule} schedule */
+export function listScheduled({ names, order, overrides, outlook, reach }) {
+  const others = [...order, ...overrides, ...(outlook?.backups ?? []), ...(reach?.people ?? [])];
+  return [...new Set([...names, ...others.map(({ name }) => name)])];
+}

@@ -1,5 +1,6 @@
 // @ts-check
-// The timeline of a room's coming weeks, with rows for the person on call, the backup, absences and maintenance.
+// The timeline of a room's coming weeks, with rows for the person on call, the backup, absences and maintenance. It shades
+// the times outside paging hours.
 
 import { drawName } from '../../widgets/person-name.js';
 import { button, el } from '../../widgets/dom.js';
@@ -7,7 +8,8 @@ import { addOverride, coverShift } from './override-forms.js';
 import { part } from './sections.js';
 import { OUTLOOK, remainingBackups, remainingShifts } from './shifts.js';
 import { secondsIn } from './typed.js';
-import { describePeriod, named } from './wording.js';
+import { describeHours, describePeriod, named } from './wording.js';
+import { splitShift } from './working-days.js';
 
 const DAY = 86_400_000;
 const DAYS_MAX = 28;
@@ -20,7 +22,7 @@ const NARROW = { shifts: 4, labels: 4 };
 /** @param {RoomSchedule} schedule @param {number} page counts the spans since today @param {number} now @returns {Span} */
 function chooseSpan({ shift }, page, now) {
   const { shifts, labels } = matchMedia('(max-width: 700px)').matches ? NARROW : WIDE;
-  const count = Math.min(DAYS_MAX, Math.ceil((shifts * (secondsIn(shift) * 1000 || Infinity)) / DAY));
+  const count = Math.min(DAYS_MAX, Math.ceil((shifts * (secondsIn(splitShift(shift).length) * 1000 || Infinity)) / DAY));
   const startOf = (/** @type {number} */ day) => new Date(now).setHours(24 * (page * count + day), 0, 0, 0);
   const days = Array.from({ length: count }, (_, day) => startOf(day));
   return { days, from: days[0], until: startOf(count), labelEvery: count > 2 * 7 ? 7 : Math.ceil(count / labels) };
@@ -47,6 +49,16 @@ function makeAxis(span) {
   });
   return el('div', { className: 'timeline-days', ariaHidden: 'true' }, ...cells);
 }
+
+/** @param {Span} span @param {Shift[]} held */
+const makeShading = (span, held) =>
+  el('div', { className: 'timeline-held', ariaHidden: 'true' }, ...held.map(({ from, until }) => place(el('i'), span, from, until)));
+
+/** @param {string} hours */
+const makeLegend = (hours) => el('p', { className: 'hint timeline-legend' }, `Pages are held, except ${describeHours(hours)}.`);
+
+/** @param {Shift[]} periods @param {Span} span */
+const within = (periods, span) => periods.filter(({ from, until }) => from < span.until && until > span.from);
 
 /**
  * @param {Talk} talk @param {Span} span @param {{ title: string, look: string, periods: Shift[], choose?: (shift: Shift) => void }} lane
@@ -85,11 +97,7 @@ function listLanes(schedule, span, now) {
     })),
     { title: 'Pages held', look: 'maintenance', periods: [...running, ...planned] },
   ];
-  const inSpan = lanes.map((lane) => ({
-    ...lane,
-    periods: lane.periods.filter(({ from, until }) => from < span.until && until > span.from),
-  }));
-  return inSpan.filter(({ periods }) => periods.length);
+  return lanes.map((lane) => ({ ...lane, periods: within(lane.periods, span) })).filter(({ periods }) => periods.length);
 }
 
 /**
@@ -103,6 +111,7 @@ export function setUpTimeline(talk, acts, room) {
   return (schedule, now) => {
     const span = chooseSpan(schedule, page, now);
     const lanes = listLanes(schedule, span, now);
+    const held = within(schedule.outlook?.held ?? [], span);
     const hasLater = span.until < Math.min(now + OUTLOOK - (span.until - span.from), schedule.shifts.at(-1)?.until ?? 0);
     const turn = (/** @type {string} */ label, /** @type {number} */ step, /** @type {boolean} */ isPossible) =>
       button(label, {
@@ -114,7 +123,10 @@ export function setUpTimeline(talk, acts, room) {
         },
       });
     // The start of a period in progress can be the time of its request.
-    const shown = lanes.map(({ look, periods }) => [look, periods.map(({ name, from, until }) => [name, from > now && from, until])]);
+    const shown = [...lanes, { look: schedule.hours, periods: held }].map(({ look, periods }) => [
+      look,
+      periods.map(({ name, from, until }) => [name, from > now && from, until]),
+    ]);
     return part('timeline', [shown, span, hasLater, talk.people.version, new Date(now).getHours()], () => {
       const choose = (/** @type {Shift} */ shift) => coverShift(talk, acts, room, shift);
       const rows = lanes.map((lane) => makeLane(talk, span, lane.look === 'on-duty' ? { ...lane, choose } : lane, now));
@@ -124,7 +136,8 @@ export function setUpTimeline(talk, acts, room) {
       return el(
         'div',
         {},
-        el('div', { className: 'timeline' }, axis, ...rows),
+        el('div', { className: 'timeline' }, axis, ...rows, makeShading(span, held)),
+        held.length ? makeLegend(schedule.hours) : '',
         el('div', { className: 'buttons turning' }, turn('Earlier', -1, page > 0), turn('Later', 1, hasLater), cover),
       );
     });

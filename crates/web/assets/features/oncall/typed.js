@@ -61,7 +61,7 @@ export function parsePeriod(words) {
 const findDay = (typed) => DAY_NAMES.findIndex((name) => typed.length >= 3 && name.startsWith(typed));
 
 /** Lists the days of `mon,wed,fri-sun`, or none if one is unknown. @param {string} typed */
-function listDays(typed) {
+export function listDays(typed) {
   const ranges = typed
     .toLowerCase()
     .split(',')

@@ -2,6 +2,7 @@
 // How times, durations, shifts and the states of incidents are put into words. Pure.
 
 import { codeOf } from '../../connection/codes.js';
+import { inside } from '../../connection/wire.js';
 import { formatDate } from '../../store/dates.js';
 import { describePerson } from '../../store/names.js';
 import { clock } from '../../store/log.js';
@@ -9,6 +10,7 @@ import { toPlainText } from '../../store/text/text.js';
 import { groupResults, isFailure, isPagingFailed } from './page-results.js';
 import { currentDuty, currentHold, isHeld } from './shifts.js';
 import { parseDuration, printDays, splitHours, splitTime } from './typed.js';
+import { splitShift } from './working-days.js';
 
 /** Lists and pages show this many characters of an incident's text. */
 const LETTERS_MAX = 300;
@@ -17,6 +19,8 @@ const DAY = 86_400_000;
 const UNITS = { s: 'second', m: 'minute', h: 'hour', d: 'day', w: 'week' };
 /** @type {Texts} */
 const ACTION_NOUNS = { acknowledge: 'Acknowledgement', escalate: 'Escalation', resolve: 'Resolution' };
+
+export const WAITING_FOR_CONNECTION = 'There is no connection. This will be sent as soon as it is back';
 
 /** @type {(name: string) => string} */
 let findDisplayName = () => '';
@@ -138,13 +142,24 @@ export function describeHold(schedule, now) {
 /** @param {string} text */
 export const capitalise = (text) => text.replace(/\b[a-z]/g, (letter) => letter.toUpperCase());
 
+/** @param {string[]} days */
+const describeDays = (days) => capitalise(printDays(days)).replaceAll('-', '–').replaceAll(',', ', ');
+
+/** @param {string} shift that of a rotation, as the protocol has it */
+export function describeShift(shift) {
+  const { length, days } = splitShift(shift);
+  return days.length ? `${formatDuration(length)}, ${describeDays(days)}` : formatDuration(length);
+}
+
+/** Confirms a page to a room that is not open. @param {string} room @param {boolean} isMember */
+export const describeSentPage = (room, isMember) =>
+  `You triggered an incident in ${inside(room)}.${isMember ? '' : ' @pager will tell you who acknowledges it.'}`;
+
 /** @param {string} setting a room's paging hours, as the protocol has them */
 export function describeHours(setting) {
   const hours = splitHours(setting);
   if (!hours) return setting;
-  const periods = hours.periods.map(
-    ({ days, from, until }) => `${capitalise(printDays(days)).replaceAll('-', '–').replaceAll(',', ', ')} from ${from} to ${until}`,
-  );
+  const periods = hours.periods.map(({ days, from, until }) => `${describeDays(days)} from ${from} to ${until}`);
   return `${periods.join(', and ')} (${hours.zone})`;
 }
 
