@@ -143,6 +143,12 @@ fn a_browser_books_a_holiday_and_swaps_a_shift() {
 }
 
 #[test]
+#[ignore = "needs Chromium and ntfy"]
+fn schedules_that_are_entered_in_a_browser_page_the_lead_and_the_manager_in_order() {
+    browse("oncall/escalation.mjs");
+}
+
+#[test]
 #[ignore = "needs Chromium"]
 fn ordinary_slips_in_a_browser_silence_no_outage_and_wake_no_other_team() {
     browse("oncall/seen-answers.mjs");

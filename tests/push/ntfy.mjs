@@ -15,7 +15,7 @@ import { freePort } from './cluster.mjs';
 import { WITHIN, until } from './wait.mjs';
 
 /** @typedef {{ action: string, method: string, url: string, body: string, clear: boolean }} Action */
-/** @typedef {{ title: string, message: string, priority?: number, click?: string, actions?: Action[] }} Note */
+/** @typedef {{ topic: string, title: string, message: string, priority?: number, click?: string, actions?: Action[] }} Note */
 
 const INSTALLED = fileURLToPath(new URL('../../target/tmp/ntfy/bin/ntfy', import.meta.url));
 
