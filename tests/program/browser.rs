@@ -149,6 +149,12 @@ fn schedules_that_are_entered_in_a_browser_page_the_lead_and_the_manager_in_orde
 }
 
 #[test]
+#[ignore = "needs Node.js"]
+fn the_second_run_of_the_schedules_in_the_manual_changes_nothing() {
+    run_tests(&mut Command::new("node"), "browser", &["oncall/moving-in.mjs"]);
+}
+
+#[test]
 #[ignore = "needs Chromium"]
 fn ordinary_slips_in_a_browser_silence_no_outage_and_wake_no_other_team() {
     browse("oncall/seen-answers.mjs");
