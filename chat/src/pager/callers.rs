@@ -97,11 +97,11 @@ pub(crate) fn callable<S: Storage>(storage: &S, room: &Name) -> OrRefused<Box<Ca
     Ok(read_callable(storage, room)?)
 }
 
-/// Looks at the next few rooms after an id. Returns the first that takes callers, and the id after which to go on, unless all are done.
-pub(crate) fn next_callable<S: Storage>(
-    storage: &S,
-    after: AccountId,
-) -> Result<(Option<Box<CallableRoom>>, Option<AccountId>), S::Error> {
+/// The first room that takes callers among those examined, and the id after which to go on, unless all are done.
+pub type CallableSearch = (Option<Box<CallableRoom>>, Option<AccountId>);
+
+/// Looks at the next few rooms after an id.
+pub(crate) fn next_callable<S: Storage>(storage: &S, after: AccountId) -> Result<CallableSearch, S::Error> {
     let ids = storage.paging_rooms(after, EXAMINED_ROOMS_MAX)?;
     for &id in &ids {
         if takes_callers(storage, id)?

@@ -83,7 +83,7 @@ pub use arguments::{
     AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, NamedTargets, PagingSetting,
     Period, ShiftsRequest, Until,
 };
-pub use callers::{CallableRoom, Callers};
+pub use callers::{CallableRoom, CallableSearch, Callers};
 pub use due_work::DueWork;
 pub use frozen::arrivals::{AlertArrivals, HookHistory, ResolveCopy};
 pub use health::cluster_reports::{ClusterCondition, ClusterReport, ReportedIncident, ReportedState};

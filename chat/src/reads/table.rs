@@ -259,8 +259,8 @@ reads! {
     /// Reads a room that takes callers, for anybody.
     ReadCallable { room: Name } -> Box<CallableRoom>,
         "oncall" => pager::callable(storage, room)?;
-    /// Looks at the next few rooms for one that takes callers. Also returns the id after which to go on, if any.
-    FindCallable { after: AccountId } -> (Option<Box<CallableRoom>>, Option<AccountId>),
+    /// Looks at the next few rooms for one that takes callers.
+    FindCallable { after: AccountId } -> CallableSearch,
         "oncall" => pager::next_callable(storage, *after)?;
     /// Reads a room's schedule with the `draft` in place of its rotation, and the accounts of that rotation that are members.
     ReadShifts { account: AccountId, room: Name, draft: Option<Box<DraftRotation>> } -> (Box<Schedule>, Vec<AccountId>),
