@@ -4,6 +4,8 @@
 import assert from 'node:assert/strict';
 
 import { Client } from '../../push/client.mjs';
+import { NtfyPhone } from '../../push/ntfy.mjs';
+import { until } from '../../push/wait.mjs';
 import { PASSWORD } from './cluster.mjs';
 
 const NAMES = 'anna bob carol dave erin frank grace hugo ines jon kira liam mia noah olga'.split(' ');
@@ -43,8 +45,9 @@ function drawFace(number) {
 /**
  * Returns `close`, which ends the people's connections.
  * @param {import('../../push/cluster.mjs').Replica} replica @param {import('playwright-core').Browser} browser draws the faces
+ * @param {string} [ntfyUrl] the cluster's ntfy server, if it has one. Then bob's phone gets the page, and he taps it.
  */
-export async function stageMonday({ port, web }, browser) {
+export async function stageMonday({ port, web }, browser, ntfyUrl) {
   const site = `http://127.0.0.1:${web}`;
   const canvas = await browser.newPage();
   /** @type {Record<string, Client>} */
@@ -65,8 +68,11 @@ export async function stageMonday({ port, web }, browser) {
   const ask = (client, ...requests) => Promise.all(requests.map((request) => client.ok(request)));
 
   await ask(anna, 'set|#ops|topic|Production and its alerts', 'set|#releases|topic|What goes out, and when', 'set|#hiring|access|closed');
+  const phone = ntfyUrl ? new NtfyPhone(ntfyUrl, (await bob.ok('contact|ntfy'))[1]) : undefined;
+  if (phone) await anna.ok('contact|ntfy');
   await ask(anna, 'set|#ops|rotation|bob,carol,anna', ...['#ops', '#releases', 'carol'].map((chat) => `star|${chat}`));
   await ask(anna, ...['ci', 'dependabot', 'music', 'random', 'sales', 'travel'].map((room) => `notify|#${room}|nothing`));
+  const key = (await anna.ok('integration|#ops|create|page|alertmanager')).at(-1);
   await ask(dave, 'profile|status|2d|At the data centre');
   await ask(carol, 'profile|status||Release day');
 
@@ -80,7 +86,9 @@ export async function stageMonday({ port, web }, browser) {
 
   await erin.send('#ops', 'The certificates are renewed on all hosts.');
   await dave.send('#ops', 'I will replace the switch in rack 2 tomorrow.');
-  const key = (await anna.ok('integration|#ops|create|page|alertmanager')).at(-1);
+  await hugo.send('#ops', 'The restore of the backup took nine minutes.');
+  const release = await carol.send('#ops', 'Release 4.1 ran all weekend without errors 🎉');
+  for (const client of [bob, grace]) await client.ok(`react|${release.id}|🚀`);
   const labels = { alertname: 'DiskFull', severity: 'critical', instance: 'db3' };
   const annotations = {
     summary: '/var is 96 % full',
@@ -98,7 +106,9 @@ export async function stageMonday({ port, web }, browser) {
   });
   assert.ok((await fetch(`${site}/rooms/ops/incidents?alertmanager&key=${key}`, { method: 'POST', body })).ok);
   const incident = Number((await bob.lines('incidents|#ops')).find((line) => line.startsWith('incident|'))?.split('|')[1]);
-  await ask(bob, `acknowledge|${incident}`, `reply|${incident}|It is the log: *40 GB* since Friday.`);
+  if (phone) await phone.tap(await until('bob is paged', () => phone.pages[0]));
+  else await bob.ok(`acknowledge|${incident}`);
+  await ask(bob, `reply|${incident}|It is the log: *40 GB* since Friday.`);
   await ask(carol, `reply|${incident}|Sorry, I left \`debug\` on after the last release.`);
   const fix = await bob.post(`reply|${incident}|Rotated. We are at *61 %* now.`);
   await ask(carol, `react|${fix.id}|✅`);
