@@ -7,13 +7,15 @@ mod history;
 mod logins;
 mod meter;
 mod operations;
+pub mod reads;
 mod traffic;
 
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
-use drill::{Cluster, ClusterOptions, Host, Status, page_command, wait_until};
+use drill::{Cluster, ClusterOptions, DrillError, Host, Status, page_command, wait_until};
 use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
 
 use super::{binary, proc};
@@ -51,6 +53,7 @@ struct Cost {
 /// An aged cluster under traffic.
 struct Aged {
     cluster: Cluster,
+    program: PathBuf,
     scale: u32,
     meter: Meter,
     traffic: Option<Traffic>,
@@ -95,17 +98,29 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
 }
 
 impl Aged {
-    fn build(scale: u32) -> anyhow::Result<Self> {
+    /// Starts three replicas, after `prepare` has had their directories.
+    fn launch(
+        program: &Path,
+        scale: u32,
+        prepare: impl Fn(&Cluster) -> Result<(), DrillError>,
+    ) -> anyhow::Result<Self> {
         let extra = "push: { hosts: [] }\noncall: { command: ./page.sh, rooms: ['#ops'], min_seconds: 1 }".to_owned();
         let cluster =
-            Cluster::start_on(&binary()?, &ClusterOptions { replicas: 3, extra }, &Host::loopback(3), |cluster| {
+            Cluster::start_on(program, &ClusterOptions { replicas: 3, extra }, &Host::loopback(3), |cluster| {
                 cluster.add_ports("web_port")?;
                 cluster.add_ports("irc_port")?;
-                page_command::install_command(cluster)
+                page_command::install_command(cluster)?;
+                prepare(cluster)
             })?;
-        let mut aged = Self { cluster, scale, meter: Meter::start(), traffic: None, commands_cpu: Duration::ZERO };
+        let program = program.to_owned();
+        Ok(Self { cluster, program, scale, meter: Meter::start(), traffic: None, commands_cpu: Duration::ZERO })
+    }
+
+    fn build(scale: u32) -> anyhow::Result<Self> {
+        let mut aged = Self::launch(&binary()?, scale, |_| Ok(()))?;
         let began = Instant::now();
         history::fill(&mut aged)?;
+        history::write_later_export(&aged)?;
         // An operator finds replicas that have long been running, but never one that has just taken in years.
         for id in aged.cluster.ids() {
             aged.cluster.terminate(id)?;
@@ -141,7 +156,7 @@ impl Aged {
 
     /// Runs a command of the program to its successful end. Spaces separate its words, and paths are relative to the cluster's directory.
     fn command(&mut self, line: &str) -> anyhow::Result<()> {
-        let mut command = Command::new(binary()?);
+        let mut command = Command::new(&self.program);
         command.args(line.split(' ')).arg("--config").arg(self.cluster.config());
         self.run_to_end(command).with_context(|| format!("plainsong {line}"))
     }

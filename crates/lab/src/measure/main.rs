@@ -85,6 +85,8 @@ enum What {
     PageDelay(page_delay::Args),
     /// Alerts through a real Alertmanager and ntfy, while replicas and ntfy are killed and frozen; fails if one is lost, late or undone.
     PagerSoak(pager_soak::Args),
+    /// The processor time of each read on a cluster that is years old, through each port, at two sizes, and compared with another program.
+    Reads(aged::reads::Args),
     /// Requests in a large room, and of an account in many rooms.
     Rooms(stores::Rooms),
     /// How fast log and state store messages, and the time of a `history`. The files are kept, for `plainsong verify`.
@@ -119,6 +121,7 @@ fn main() -> anyhow::Result<()> {
         What::Oncall(args) => oncall::run(&args),
         What::PageDelay(args) => page_delay::run(&args),
         What::PagerSoak(args) => pager_soak::run(&args),
+        What::Reads(args) => aged::reads::run(&args),
         What::Rooms(args) => stores::rooms(&args),
         What::Storage(args) => stores::storage(&args),
         What::Tls(args) => tls::run(&args),

@@ -38,15 +38,30 @@ pub fn cpu_of(pid: &str) -> anyhow::Result<Duration> {
     Ok(Duration::from_millis(ticks * 1000 / TICKS_PER_SECOND))
 }
 
+/// Returns the processor time of the threads that a process has now. Unlike [`cpu_of`], it is exact to well below a millisecond.
+pub fn cpu_of_threads(pid: &str) -> anyhow::Result<Duration> {
+    let threads = fs::read_dir(format!("/proc/{pid}/task"))?.flatten();
+    let stats = threads.filter_map(|thread| fs::read_to_string(thread.path().join("schedstat")).ok());
+    Ok(Duration::from_nanos(stats.filter_map(|stat| stat.split(' ').next()?.parse::<u64>().ok()).sum()))
+}
+
 /// Returns the resident memory of a process.
 pub fn resident_kib(pid: &str) -> anyhow::Result<u64> {
+    status_number(pid, "VmRSS:")
+}
+
+/// Returns by how much the resident memory of a process has grown at most during `work`.
+pub fn peak_growth_kib(pid: &str, work: impl FnOnce() -> anyhow::Result<()>) -> anyhow::Result<u64> {
+    const RESET_PEAK: &str = "5";
+    fs::write(format!("/proc/{pid}/clear_refs"), RESET_PEAK)?;
+    let before = resident_kib(pid)?;
+    work()?;
+    Ok(status_number(pid, "VmHWM:")?.saturating_sub(before))
+}
+
+fn status_number(pid: &str, name: &str) -> anyhow::Result<u64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
-    Ok(status
-        .split_whitespace()
-        .skip_while(|word| *word != "VmRSS:")
-        .nth(1)
-        .context("the process has ended")?
-        .parse()?)
+    Ok(status.split_whitespace().skip_while(|word| *word != name).nth(1).context("the process has ended")?.parse()?)
 }
 
 /// Returns for how long the hypervisor has kept this machine's cores from running so far, summed over the cores.

@@ -74,11 +74,15 @@ pub fn fill(aged: &mut Aged) -> anyhow::Result<()> {
     drop(client);
     write_export(&aged.cluster.dir().join("first.jsonl"), aged.scale, POSTS * u64::from(aged.scale))?;
     aged.command("import first.jsonl --merge-accounts")?;
-    write_export(&aged.cluster.dir().join("later.jsonl"), aged.scale, POSTS * u64::from(aged.scale) * 6 / 5)?;
     for number in ONLINE + 1..PEOPLE {
         aged.command(&format!("account {} {}", if number % 2 == 0 { "suspend" } else { "close" }, person(number)))?;
     }
     converse(aged)
+}
+
+/// Writes `later.jsonl`, which has a fifth more posts than were imported.
+pub fn write_later_export(aged: &Aged) -> anyhow::Result<()> {
+    write_export(&aged.cluster.dir().join("later.jsonl"), aged.scale, POSTS * u64::from(aged.scale) * 6 / 5)
 }
 
 /// Writes the first `posts` of the team's history in Mattermost's format.
