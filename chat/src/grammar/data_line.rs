@@ -363,14 +363,15 @@ impl<'a> As<'a, ReplicaLine<'a>> for Plain {
     }
 }
 
-/// Renders a message as a `past` line for `history`, with its LF.
-pub(crate) fn past_line(message: &Message) -> Bytes {
-    let Message { id, from, to, time, text } = message;
-    let mut line = BytesMut::with_capacity(MESSAGE_LINE_OVERHEAD_BYTES + text.as_str().len());
-    let from = from.as_str();
-    let to = to.as_str();
-    DataLine::Past { id: *id, from, to, time: *time, text: text.as_str() }.write(&mut line);
-    line.freeze()
+/// Renders messages as `past` lines for `history`, each with its LF. They share one buffer, because another thread frees them, which is slow.
+pub(crate) fn past_lines(messages: &[Message]) -> impl Iterator<Item = (MessageId, Bytes)> {
+    let bytes = messages.iter().map(|message| MESSAGE_LINE_OVERHEAD_BYTES + message.text.as_str().len()).sum();
+    let mut buffer = BytesMut::with_capacity(bytes);
+    messages.iter().map(move |Message { id, from, to, time, text }| {
+        DataLine::Past { id: *id, from: from.as_str(), to: to.as_str(), time: *time, text: text.as_str() }
+            .write(&mut buffer);
+        (*id, buffer.split().freeze())
+    })
 }
 
 /// Whether an incident is acknowledged, and for how long.

@@ -129,7 +129,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::grammar::data_line::past_line;
+    use crate::grammar::data_line::past_lines;
     use crate::{Name, OkLine, Text};
 
     #[test]
@@ -170,7 +170,7 @@ mod tests {
         let name = Name::from_stored(&"n".repeat(64));
         let text = Text::new("x").expect("a text");
         let message = Message { id: MessageId(u64::MAX), from: name.clone(), to: name, time: Millis(u64::MAX), text };
-        for line in [message.line(), past_line(&message)] {
+        for line in past_lines(std::slice::from_ref(&message)).map(|(_, line)| line).chain([message.line()]) {
             assert!(line.ends_with(b"|x\n"));
             assert!(line.len() - 1 <= MESSAGE_LINE_OVERHEAD_BYTES);
         }

@@ -1,6 +1,7 @@
 //! Answers `activity`. It merges three kinds of index, the newest first: the mentions of the account, those of each of its rooms, and its
 //! [`ItemRecord`]s. None of them has a text, and each item is checked against the present memberships, messages and blocks.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BinaryHeap};
 
 use bytes::BytesMut;
@@ -19,6 +20,10 @@ const WORK_MAX: usize = 1_000;
 const ITEMS_MAX: usize = 50;
 /// How many rows of an index are read at a time, at most. A room's index begins with one, because most rooms contribute none.
 const ROWS_MAX: usize = 64;
+/// How many rows of the account's own indexes are read at a time if only new items are wanted. One room that is never read makes them begin
+/// far back, so most are passed. `PASSED_PER_CANDIDATE` of those cost as much as a message that is examined.
+const PASSED_ROWS: usize = 1_024;
+const PASSED_PER_CANDIDATE: usize = 8;
 /// The most bytes that are shown of an item's text, and of its root.
 const TEXT_BYTES_MAX: usize = 400;
 const ROOT_BYTES_MAX: usize = 120;
@@ -28,7 +33,7 @@ const ROOT_BYTES_MAX: usize = 120;
 pub struct ActivityPage {
     /// The items, the newest first.
     pub items: Vec<ActivityItem>,
-    /// The number of messages that were examined.
+    /// The number of messages that were examined. Those that an index alone has ruled out count only as a fraction.
     pub examined: usize,
     /// The id before which there may be further items.
     pub next: Option<MessageId>,
@@ -73,11 +78,14 @@ enum Source {
 type Continuation = (MessageId, usize);
 
 /// Merges the sources. Each has its newest unvisited messages here, and the last of those says how to continue.
-#[derive(Default)]
-struct Merge {
+struct Merge<'a> {
     newest: BinaryHeap<(MessageId, Source, Option<Continuation>)>,
-    /// The account's records about the messages in `newest`.
+    /// Those of the account's records that were read together with the messages in `newest`.
     records: BTreeMap<MessageId, ItemRecord>,
+    /// The account and its seen marks, if only new items are wanted.
+    only_after: Option<(AccountId, &'a BTreeMap<AccountId, MessageId>)>,
+    /// The number of rows that were left out because of those marks.
+    passed: usize,
 }
 
 /// A message that may be an item.
@@ -88,15 +96,18 @@ struct Candidate {
     record: Option<ItemRecord>,
 }
 
-impl Merge {
+impl Merge<'_> {
     fn add<S: Storage>(&mut self, storage: &S, source: Source, range: IdRange, rows: usize) -> Result<(), S::Error> {
-        let ids = match source {
-            Source::Records(account) => {
+        let ids = match (source, self.only_after) {
+            (Source::Records(of) | Source::Mentions(of), Some((account, marks))) if of == account => {
+                return self.add_unseen(storage, source, range, marks);
+            }
+            (Source::Records(account), _) => {
                 let records = storage.item_records(account, range, rows)?;
                 self.records.extend(records.iter().map(|record| (record.id, *record)));
                 records.iter().map(|record| record.id).collect()
             }
-            Source::Mentions(of) => storage.mentions(of, range, rows)?,
+            (Source::Mentions(of), _) => storage.mentions(of, range, rows)?,
         };
         let continuation = (range.from, ROWS_MAX.min(4 * rows));
         self.newest
@@ -104,16 +115,50 @@ impl Merge {
         Ok(())
     }
 
+    /// Adds the rows of one of the account's own indexes that follow the seen marks of their rooms.
+    fn add_unseen<S: Storage>(
+        &mut self,
+        storage: &S,
+        source: Source,
+        range: IdRange,
+        marks: &BTreeMap<AccountId, MessageId>,
+    ) -> Result<(), S::Error> {
+        let rows = match source {
+            Source::Records(account) => storage.item_recipients(account, range, PASSED_ROWS)?,
+            Source::Mentions(account) => storage.mention_recipients(account, range, PASSED_ROWS)?,
+        };
+        for ((id, to), row) in rows.into_iter().zip(1..) {
+            let continuation = (row == PASSED_ROWS).then_some((range.from, PASSED_ROWS));
+            if continuation.is_some() || marks.get(&to).is_some_and(|seen| id > *seen) {
+                self.newest.push((id, source, continuation));
+            } else {
+                self.passed += 1;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the work for the rows that were passed since the last call.
+    fn take_work(&mut self) -> usize {
+        std::mem::take(&mut self.passed) / PASSED_PER_CANDIDATE
+    }
+
     /// Takes up to `count` messages, the newest first.
     fn take<S: Storage>(&mut self, storage: &S, count: usize) -> Result<Vec<Candidate>, S::Error> {
         let mut taken = Vec::with_capacity(count);
         while taken.len() < count
+            && (taken.is_empty() || self.passed < PASSED_PER_CANDIDATE * WORK_MAX)
             && let Some(&(id, first, _)) = self.newest.peek()
         {
             while let Some(&(_, source, continuation)) = self.newest.peek().filter(|(next, ..)| *next == id) {
                 self.newest.pop();
                 if let Some((from, rows)) = continuation {
                     self.add(storage, source, IdRange::new(from, id.previous()), rows)?;
+                }
+                if let (Source::Records(account), Entry::Vacant(unread)) = (source, self.records.entry(id))
+                    && let Some(record) = storage.item_record(account, id)?
+                {
+                    unread.insert(record);
                 }
             }
             taken.push(Candidate {
@@ -137,22 +182,27 @@ pub(super) fn activity<S: Storage>(
     let mut rooms = storage.rooms_of(account, usize::MAX)?;
     rooms.retain(|(room, _)| only_room.is_none_or(|only| only == *room));
     let marks = storage.seen_marks(&Vec::from_iter(rooms.iter().map(|(room, _)| *room)), account)?;
-    let mut merge = Merge::default();
     let mut seen_marks = BTreeMap::new();
+    let mut room_ranges = Vec::new();
     for ((room, member), mark) in rooms.into_iter().zip(marks) {
         let Some(newest) = storage.room(room)?.map(|room| room.newest) else { continue };
         let seen = mark.unwrap_or(member.read);
         let skipped = if only_new { seen } else { MessageId(0) };
         if newest >= range.from && newest > skipped {
             seen_marks.insert(room, seen);
-            merge.add(storage, Source::Mentions(room), after(skipped.max(MessageId(member.joined))), 1)?;
+            room_ranges.push((room, after(skipped.max(MessageId(member.joined)))));
         }
+    }
+    let only_after = only_new.then_some((account, &seen_marks));
+    let mut merge = Merge { newest: BinaryHeap::new(), records: BTreeMap::new(), only_after, passed: 0 };
+    for (room, range) in room_ranges {
+        merge.add(storage, Source::Mentions(room), range, 1)?;
     }
     let own = if only_new { after(oldest_unseen(storage, &seen_marks)?.previous()) } else { range };
     merge.add(storage, Source::Mentions(account), own, limit / 2 + 1)?;
     merge.add(storage, Source::Records(account), own, limit / 2 + 1)?;
 
-    let mut search = Search { storage, account, only_new, seen_marks, work: 0 };
+    let mut search = Search { storage, account, only_new, seen_marks: &seen_marks, work: 0 };
     let mut page = ActivityPage::default();
     let mut mailboxes = Vec::new();
     while page.items.len() < limit && search.work < WORK_MAX && !merge.newest.is_empty() {
@@ -174,6 +224,9 @@ pub(super) fn activity<S: Storage>(
                 break;
             }
         }
+        let passing = merge.take_work();
+        search.work += passing;
+        page.examined += passing;
     }
     complete(storage, &mut page.items, &mailboxes)?;
     Ok(page)
@@ -222,7 +275,7 @@ struct Search<'a, S> {
     account: AccountId,
     only_new: bool,
     /// The rooms that can have items, each with the id up to which those are seen.
-    seen_marks: BTreeMap<AccountId, MessageId>,
+    seen_marks: &'a BTreeMap<AccountId, MessageId>,
     work: usize,
 }
 

@@ -86,12 +86,9 @@ pub(super) fn own_mentions<S: Storage>(
     after: MessageId,
 ) -> Result<BTreeMap<AccountId, Vec<MessageId>>, S::Error> {
     let mut own = BTreeMap::<_, Vec<_>>::new();
-    storage.visit_records(&storage.mentions(me, IdRange::after(after), MENTIONS_COUNTED_MAX)?, &mut |id, record| {
-        if let Some(record) = record {
-            own.entry(record.to).or_default().push(id);
-        }
-        Ok(true)
-    })?;
+    for (id, to) in storage.mention_recipients(me, IdRange::after(after), MENTIONS_COUNTED_MAX)? {
+        own.entry(to).or_default().push(id);
+    }
     Ok(own)
 }
 

@@ -5,7 +5,7 @@ use bytes::{Bytes, BytesMut};
 use super::batch::MessageBatch;
 use super::by_time::Timeline;
 use super::metadata;
-use crate::grammar::data_line::past_line;
+use crate::grammar::data_line::past_lines;
 use crate::limits::{QUERY_FACTS_MAX, QUERY_PAGE_MESSAGES};
 use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::successors;
@@ -118,13 +118,12 @@ fn render<S: Storage>(
     }
     let mut messages = Vec::with_capacity(first.len());
     let mut bytes = about.len();
-    for message in &first {
+    for (id, line) in past_lines(&first) {
         if noted < ids.len() || !messages.is_empty() && bytes >= bytes_max {
             break;
         }
-        let line = past_line(message);
         bytes += line.len();
-        messages.push(RenderedMessage { id: message.id, line, received: false });
+        messages.push(RenderedMessage { id, line, received: false });
     }
     let rest = ids[messages.len()..].to_vec();
     Ok(Some(HistoryLines { about: about.freeze(), noted: noted - messages.len(), messages, rest, mailbox }))

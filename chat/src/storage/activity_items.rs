@@ -32,6 +32,16 @@ pub trait ActivityItemStorage: StorageBase {
     /// Returns up to `limit` records of an existing account about the messages in `range`, the newest first.
     fn item_records(&self, account: AccountId, range: IdRange, limit: usize) -> Result<Vec<ItemRecord>, Self::Error>;
 
+    /// Like [`ActivityItemStorage::item_records`], but returns only the messages and their recipients, which is much faster.
+    fn item_recipients(
+        &self,
+        account: AccountId,
+        range: IdRange,
+        limit: usize,
+    ) -> Result<Vec<(MessageId, AccountId)>, Self::Error> {
+        Ok(self.item_records(account, range, limit)?.iter().map(|record| (record.id, record.to)).collect())
+    }
+
     /// Returns the record of an existing account about one message.
     fn item_record(&self, account: AccountId, id: MessageId) -> Result<Option<ItemRecord>, Self::Error> {
         Ok(self.item_records(account, IdRange::new(id, id), 1)?.pop())

@@ -21,6 +21,15 @@ pub trait FactStorage: StorageBase {
     /// Returns up to `limit` messages in `range` that mention this account or room, newest first. Requires log format 2.
     fn mentions(&self, account: AccountId, range: IdRange, limit: usize) -> Result<Vec<MessageId>, Self::Error>;
 
+    /// Like [`FactStorage::mentions`], but adds the recipient of each message. This is fast enough to pass many that are not wanted.
+    /// A message that only deleted accounts and rooms had may come with any recipient that does not exist.
+    fn mention_recipients(
+        &self,
+        account: AccountId,
+        range: IdRange,
+        limit: usize,
+    ) -> Result<Vec<(MessageId, AccountId)>, Self::Error>;
+
     /// Returns the message to which `reply` replies, without reading its other facts.
     fn original(&self, reply: MessageId) -> Result<Option<MessageId>, Self::Error>;
 

@@ -105,3 +105,13 @@ fn the_entries_of_threads_and_activity_are_read_back_as_they_were_printed() {
         assert_eq!(Command::parse(line).expect("a command").to_string(), line);
     }
 }
+
+#[test]
+fn a_new_item_is_found_behind_many_that_were_read_in_another_room() {
+    let mut world = after(&["ann#1|14|#dev", "bob#2|14|#dev", "bob#2|&ann|5|#dev|@ann"]);
+    say_all(&mut world, &["bob#2|&ann|5|#ops|@ann"; 1_100]);
+    say_all(&mut world, &["|mark||1:5:1110"]);
+    let new = page(&world, None, NEW);
+    assert_eq!((ids(&new), new.next), (vec![1_111, 11], None));
+    assert!(new.examined < 150, "{} are examined", new.examined);
+}

@@ -274,6 +274,11 @@ fn a_walk_with_facts_agrees_with_the_map<S: Storage>(storage: &mut S) {
             );
             let after = MessageId(index.saturating_sub(30));
             assert_eq!(
+                ok(storage.mention_recipients(account, IdRange::after(after), 5)),
+                ok(map.mention_recipients(account, IdRange::after(after), 5)),
+                "at step {index}"
+            );
+            assert_eq!(
                 ok(storage.mentions(account, IdRange::after(after), 5)),
                 ok(map.mentions(account, IdRange::after(after), 5)),
                 "at step {index}"

@@ -42,6 +42,7 @@ fn items_are_paged_and_trimmed<S: Storage>(storage: &mut S) {
     let all = IdRange::after(MessageId(0));
     assert_eq!(ok(storage.item_records(ann, all, 9)), [records[0], records[3]]);
     assert_eq!(ok(storage.item_records(bob, all, 3)), records[..3]);
+    assert_eq!(ok(storage.item_recipients(bob, all, 2)), [0, 1].map(|at| (records[at].id, records[at].to)));
 }
 
 fn a_broadcast_is_recognised<S: Storage>(storage: &mut S) {

@@ -78,6 +78,16 @@ impl FactStorage for MapStorage {
         Ok(self.facts.mentions(account, range).take(limit).collect())
     }
 
+    fn mention_recipients(
+        &self,
+        account: AccountId,
+        range: IdRange,
+        limit: usize,
+    ) -> MapResult<Vec<(MessageId, AccountId)>> {
+        let mentions = self.facts.mentions(account, range).take(limit);
+        Ok(mentions.filter_map(|id| Some((id, self.parties.get(&id)?.1))).collect())
+    }
+
     fn original(&self, reply: MessageId) -> MapResult<Option<MessageId>> {
         let original = |fact: &Fact| if let Fact::Replied(to) = fact { Some(*to) } else { None };
         Ok(self.facts.of(reply).non_reactions().iter().find_map(original))

@@ -4,7 +4,7 @@ use chat::{AccountId, ActivityItemStorage, Feature, IdRange, ItemCause, ItemReco
 
 use crate::db;
 use crate::error::StorageError;
-use crate::number::Num;
+use crate::number::{Num, numbers};
 use crate::state::StateStore;
 use crate::state::tables::catalog::{ACTIVITY_ITEMS, SEEN_MARKS};
 use crate::state::tables::rows::damaged;
@@ -26,6 +26,22 @@ impl ActivityItemStorage for StateStore {
         let within = [account.0, range.from.0, range.to.0, limit as u64].map(Num::bound);
         let records: Option<Vec<_>> = ACTIVITY_ITEMS.all(&self.conn, which, within, record)?.into_iter().collect();
         records.ok_or_else(|| damaged(format!("account {account} has an unknown kind of activity")))
+    }
+
+    fn item_recipients(
+        &self,
+        account: AccountId,
+        range: IdRange,
+        limit: usize,
+    ) -> Result<Vec<(MessageId, AccountId)>, StorageError> {
+        if !self.has_feature(Feature::Followers) {
+            return Ok(Vec::new());
+        }
+        // The caller verifies the rows that it uses, by reading them.
+        let sql = "SELECT message, recipient FROM activity_items WHERE account = ?1 AND message BETWEEN ?2 AND ?3
+                   ORDER BY message DESC LIMIT ?4";
+        let rows = numbers(&self.conn, sql, [account.0, range.from.0, range.to.0, limit as u64].map(Num::bound))?;
+        Ok(rows.into_iter().map(|[id, to]| (MessageId(id), AccountId(to))).collect())
     }
 
     fn set_item_record(&mut self, account: AccountId, record: &ItemRecord) -> Result<(), StorageError> {

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use chat::{
     AccountId, Fact, FactStorage, Facts, Feature, File, FileHash, FileName, HistoryPage, IdRange, IncidentEvent,
-    Message, MessageId, Millis, Name, PageResult, Reaction, StorageBase as _,
+    Message, MessageId, MessageStorage as _, Millis, Name, PageResult, Reaction, StorageBase as _,
 };
 use rusqlite::params;
 
 use crate::db;
 use crate::error::StorageError;
-use crate::number::Num;
+use crate::number::{Num, numbers};
 use crate::state::StateStore;
 use crate::state::tables::catalog::NOTES;
 use crate::state::tables::rows::{self, damaged};
@@ -170,6 +170,36 @@ impl FactStorage for StateStore {
         let which = "INDEXED BY mentions WHERE kind = 2 AND account = ?1 AND message BETWEEN ?2 AND ?3 ORDER BY message DESC LIMIT ?4";
         let within = [account.0, range.from.0, range.to.0, limit as u64].map(Num::bound);
         NOTES.all(&self.conn, which, within, |[message, ..], _| MessageId(message))
+    }
+
+    fn mention_recipients(
+        &self,
+        account: AccountId,
+        range: IdRange,
+        limit: usize,
+    ) -> Result<Vec<(MessageId, AccountId)>, StorageError> {
+        if !self.has_feature(Feature::MessageFacts) {
+            return Ok(Vec::new());
+        }
+        let sql = "SELECT message FROM notes INDEXED BY mentions WHERE kind = 2 AND account = ?1 AND message BETWEEN ?2 AND ?3
+                   ORDER BY message DESC LIMIT ?4";
+        let indexed = numbers(&self.conn, sql, [account.0, range.from.0, range.to.0, limit as u64].map(Num::bound))?;
+        let cache = &mut *self.facts_cache.borrow_mut();
+        let known = |[id]: [u64; 1]| (MessageId(id), cache.recipient_of_mention(account, MessageId(id)));
+        let mut found = Vec::from_iter(indexed.into_iter().map(known));
+        let mut unknown = found.iter().filter(|(_, to)| to.is_none()).map(|(id, _)| *id);
+        if let Some(newest) = unknown.next() {
+            // The index has no checksums, so a mention is verified by its row before it is first used.
+            let range = IdRange::new(unknown.next_back().unwrap_or(newest), newest);
+            self.visit_records(&self.mentions(account, range, limit)?, &mut |id, record| {
+                if let (Some(record), Ok(at)) = (record, found.binary_search_by(|(other, _)| id.cmp(other))) {
+                    found[at].1 = Some(record.to);
+                    cache.add_mention(account, id, record.to);
+                }
+                Ok(true)
+            })?;
+        }
+        Ok(found.into_iter().map(|(id, to)| (id, to.unwrap_or(AccountId(u64::MAX)))).collect())
     }
 
     fn original(&self, reply: MessageId) -> Result<Option<MessageId>, StorageError> {

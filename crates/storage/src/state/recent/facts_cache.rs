@@ -1,20 +1,26 @@
 //! A cache of the facts of messages that have many. Without it, each reaction would read all earlier ones: 6 ms for 10,000.
+//!
+//! It also has the recipients of mentions, which the index of mentions lacks. A message never gets another recipient, so they stay true.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use chat::{Fact, Facts, MessageId};
+use chat::{AccountId, Fact, Facts, MessageId};
 
 /// The number of facts from which a message is cached. Fewer are read in about 10 µs.
 const FACTS_MIN: usize = 32;
 /// The maximum total number of cached facts, about 16 MB. Beyond it, the cache is cleared.
 const FACTS_MAX: usize = 1 << 20;
+/// The most mentions whose recipients are cached, about 1.6 MB. Beyond it, they are cleared.
+const MENTIONS_MAX: usize = 50_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct FactsCache {
     facts: HashMap<MessageId, Arc<Facts>>,
     /// How many facts were added since the cache was last cleared.
     added: usize,
+    /// The recipient of a message, by an account that it has mentioned and its id.
+    recipients: foldhash::HashMap<(AccountId, MessageId), AccountId>,
 }
 
 impl FactsCache {
@@ -39,6 +45,17 @@ impl FactsCache {
 
     pub fn forget(&mut self, id: MessageId) {
         self.facts.remove(&id);
+    }
+
+    pub fn recipient_of_mention(&self, account: AccountId, id: MessageId) -> Option<AccountId> {
+        self.recipients.get(&(account, id)).copied()
+    }
+
+    pub fn add_mention(&mut self, account: AccountId, id: MessageId, recipient: AccountId) {
+        if self.recipients.len() == MENTIONS_MAX {
+            self.recipients.clear();
+        }
+        self.recipients.insert((account, id), recipient);
     }
 
     fn record_added(&mut self, facts: usize) {

@@ -76,7 +76,8 @@ fn a_read_needs_no_statement_for_each_message() {
             (reads::PrintMessages { account, mailbox: None, ids: ids.clone(), noted: 0, bytes_max }.into(), 2),
             (reads::CheckCandidates { principal: principal(), wanted, ids: ids.clone() }.into(), 31),
             (reads::ListActivity { account, room: None, wanted: activity(false) }.into(), 11),
-            (reads::ListActivity { account, room: None, wanted: activity(true) }.into(), 12),
+            // Only the records of the 50 new items are read one by one.
+            (reads::ListActivity { account, room: None, wanted: activity(true) }.into(), 12 + 50),
             (reads::ListLevels { principal: principal() }.into(), 6),
             // Each of the 30 threads is walked.
             (reads::CountReplies { account, ids, with_details: true }.into(), 3 + 4 * 30),
