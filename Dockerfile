@@ -6,7 +6,7 @@
 #   podman build -t plainsong -f Dockerfile .
 
 # An image with Rust, a C compiler, the static GNU C library and CA certificates.
-ARG RUST_IMAGE=docker.io/library/rust:1.95.0-bookworm
+ARG RUST_IMAGE=docker.io/library/rust:1.100.1-bookworm
 
 FROM ${RUST_IMAGE} AS build
 # PROFILE=dist and FEATURES=post-quantum make the program of the Debian package, which is faster, and takes longer to build.

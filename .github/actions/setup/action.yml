@@ -15,7 +15,7 @@ runs:
       shell: bash
     - uses: actions/setup-node@v4
       with:
-        node-version: 22
+        node-version: 26
     # `.ci/packages` installs ntfy with it.
     - uses: mamba-org/setup-micromamba@v2
     - uses: Swatinem/rust-cache@v2

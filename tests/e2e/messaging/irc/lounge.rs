@@ -1,7 +1,7 @@
 //! The Lounge, set up as docs/using/irc.md says. `tests/irc/lounge.mjs` runs it, and uses it as its web page does.
 
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use drill::{Cluster, free_ports};
@@ -10,13 +10,6 @@ use super::programs::{FOLDER, await_member, await_words, bob};
 use super::{cluster, within};
 use crate::support::harness::{Killed, together};
 use crate::support::person::Person;
-
-/// `.ci/packages` installs a Node.js here if that of the machine is too old for The Lounge.
-const NEWER_NODE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/node/bin/node");
-
-fn node() -> Command {
-    Command::new(if Path::new(NEWER_NODE).exists() { NEWER_NODE } else { "node" })
-}
 
 struct Lounge {
     process: Killed,
@@ -27,7 +20,7 @@ impl Lounge {
     fn start(cluster: &Cluster, account: &str, password: &str) -> Self {
         let home = cluster.dir().join("lounge");
         let ports = [free_ports(1).expect("a port")[0], within(cluster).port()].map(|port| port.to_string());
-        let mut command = node();
+        let mut command = Command::new("node");
         command
             .arg("--no-warnings")
             .arg(format!("{FOLDER}/lounge.mjs"))

@@ -49,7 +49,7 @@ impl Missed {
     #[must_use]
     pub fn raise(&self, id: MessageId) -> bool {
         let raised = |before| (before != TAKEN).then_some(id.0.max(before));
-        self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, raised).is_ok()
+        self.0.try_update(Ordering::AcqRel, Ordering::Acquire, raised).is_ok()
     }
 
     /// Takes the id up to which the session has to read the skipped messages from storage. The value cannot be raised afterwards.
