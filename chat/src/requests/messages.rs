@@ -44,7 +44,7 @@ pub(super) const MENTIONS: Op = Op {
     kind: |_| OpKind::Read,
     help: "mentions|id: the @names in the message that match no one in its chat; mentions|#room|text: how many \
            people the text would reach there through the rooms that it mentions",
-    examples: &["mentions|7", "mentions|#ops|@dev hello"],
+    examples: &["mentions|7", "mentions|#ops|@dev"],
     reply: ReplyShape::Pages(&["unmatched", "reaches"]),
     read: |args| match split_field(args) {
         Some((room, text)) if room.starts_with('#') => {

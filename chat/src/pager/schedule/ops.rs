@@ -109,9 +109,9 @@ pub(crate) const SCHEDULE: Op = Op {
         _ if args.split('|').nth(1) == Some("remove") => OpKind::Keyed,
         _ => OpKind::Read,
     },
-    help: "schedule|#room: who will be on call, and the backup; schedule: your duties in all rooms; schedule|rooms: those that page; \
-           schedule|#room|past|from|until: who was; schedule|key[|remove]: a key for your calendar; \
-           schedule|#room|entries: its overrides, swaps and absences; schedule|#room|remove|id: removes an override or a swap",
+    help: "schedule|#room: who will be on call; schedule: your duties; schedule|rooms: your rooms that page; \
+           schedule|#room|past|from|until: who was on call; schedule|key[|remove]: a key for your calendar; \
+           schedule|#room|entries: overrides, swaps and absences; schedule|#room|remove|id: removes one",
     examples: &[
         "schedule|#ops",
         "schedule|#ops|entries|bob",
