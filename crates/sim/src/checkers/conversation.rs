@@ -335,7 +335,7 @@ impl Conversation {
                     self.principal = Principal::Nobody;
                 }
             }
-            "event" => self.on_event(line, model),
+            "event" => self.on_event(line, model, committed),
             "bye" => self.is_closed = true,
             word if matches!(word, "ok" | "err" | "retry") || word.starts_with('@') => {
                 return self.on_final_line(line, (model, paging), committed, deliveries);
@@ -356,14 +356,24 @@ impl Conversation {
         }
     }
 
-    /// Checks an `event` line, which must concern a room of the account or a read mark from another device.
-    fn on_event(&mut self, line: &str, model: &Model) {
+    /// Returns whether the request that is being answered may show the facts of a room's messages without a membership.
+    fn is_reading_public_room(&self, room: &str, model: &Model, committed: Index) -> bool {
+        self.asked.front().is_some_and(|asked| {
+            let is_public = |at| model.rooms.named_at(room, at).is_some_and(|id| model.rooms.is_open(id, at));
+            matches!(asked.words()[0], "thread" | "toplevel" | "find") && (asked.floor.0..=committed.0).any(is_public)
+        })
+    }
+
+    /// Checks an `event` line, which must concern a room that the account has joined or is reading, or a read mark from another device.
+    fn on_event(&mut self, line: &str, model: &Model, committed: Index) {
         let Principal::Account(account) = self.principal else { return };
         let fields: Vec<&str> = line.splitn(6, '|').collect();
         let &["event", chat, _time, what, _by, value] = &fields[..] else {
             fail(Invariant::Rooms, format!("{line:?}"))
         };
-        let is_correct = !chat.starts_with('#') || model.rooms.was_in(account, chat);
+        let is_correct = !chat.starts_with('#')
+            || model.rooms.was_in(account, chat)
+            || self.is_reading_public_room(chat, model, committed);
         ensure!(Rooms, is_correct, "{account} was never in {chat}, and hears {line:?}");
         if let ("edited", Some((id, text))) = (what, value.split_once('|')) {
             let is_correct = model.has_had_text(id.parse().expect("an id"), text);
