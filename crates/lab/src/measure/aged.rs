@@ -1,7 +1,7 @@
 //! Runs each operation that reads or writes data on a cluster that is years old, while people write and alerts page.
 //!
-//! Each must end, and its processor time must grow no faster than the data. Meanwhile no replica may need much memory, and no writer or
-//! page may wait for long. All replicas and the command share this machine's cores and its disk.
+//! Each must end, and its processor time must grow no faster than the data, or than a plain copy if it copies whole databases. Meanwhile no
+//! replica may need much memory, and no writer or page may wait for long. All replicas and the command share this machine's cores and disk.
 
 mod history;
 mod logins;
@@ -18,7 +18,7 @@ use anyhow::{Context as _, ensure};
 use drill::{Cluster, ClusterOptions, DrillError, Host, Status, page_command, wait_until};
 use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
 
-use super::{binary, proc};
+use super::{binary, plain_copy, proc};
 use meter::Meter;
 use traffic::{Traffic, Waits};
 
@@ -66,9 +66,14 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     let chosen = Vec::from_iter(operations::ALL.iter().filter(|(name, _)| is_chosen(name)));
     ensure!(!chosen.is_empty(), "no operation has such a name");
     let mut smallest = Vec::new();
+    let mut smallest_copy = None;
     let mut faults = Vec::new();
     for &scale in &args.scales {
         let mut aged = Aged::build(scale)?;
+        let data_growth = f64::from(scale) / f64::from(args.scales[0]);
+        let copy = plain_copy::run(&aged.cluster, 1)?;
+        let copy_growth = copy.div_duration_f64(*smallest_copy.get_or_insert(copy));
+        println!("aged_plain_copy|scale={scale}|cpu_s={:.2}|cpu_growth={copy_growth:.1}", copy.as_secs_f64());
         for (at, (name, operation)) in chosen.iter().enumerate() {
             let cost = aged.measure(*operation).with_context(|| format!("{name}\n{}", aged.cluster.log_tails()))?;
             if scale == args.scales[0] {
@@ -84,8 +89,9 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
                 read.as_millis(),
                 page.as_millis()
             );
+            let expected = if operations::COPYING.contains(name) { data_growth.max(copy_growth) } else { data_growth };
             for (is_fault, what) in [
-                (growth > GROWTH_MAX * f64::from(scale) / f64::from(args.scales[0]), "grows faster than the data"),
+                (growth > GROWTH_MAX * expected, "grows too fast"),
                 (memory_mib > MEMORY_MIB_MAX, "makes a replica too large"),
                 (write.max(page) > WAIT_MAX, "makes a writer or a page wait too long"),
             ] {

@@ -1,5 +1,7 @@
 //! Measures how long clients wait while a cluster with a long history forgets. One client for each replica sends keyed messages, and moves
 //! to another replica when its own takes its turn.
+//!
+//! The replicas share one disk here, so a turn also stalls those that keep serving. A plain copy of the same files shows by how much.
 
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -7,9 +9,9 @@ use std::time::{Duration, Instant};
 use drill::KeyedWriter;
 use drill::load::{Load, Pace};
 
-use super::{ANSWER_WAIT, binary, fill};
+use super::{ANSWER_WAIT, binary, fill, plain_copy};
 
-/// The longest wait of a client whose replica keeps serving.
+/// The longest wait of a client whose replica keeps serving, beyond that during a plain copy.
 const STAYING_MAX: Duration = Duration::from_millis(500);
 /// The longest wait of a client that has to move to another replica.
 const MOVING_MAX: Duration = Duration::from_secs(3);
@@ -46,7 +48,12 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
         Command::new(binary()?).args(["forget", "--config"]).arg(cluster.config()).stdin(Stdio::null()).status()?;
     let took = began.elapsed();
     anyhow::ensure!(status.success(), "`plainsong forget` ended with {status}");
+    let copying_began = Instant::now();
+    for id in &ids {
+        plain_copy::run(&cluster, *id)?;
+    }
 
+    let mut copying = Duration::ZERO;
     let mut staying = Duration::ZERO;
     let mut moving = Duration::ZERO;
     let mut messages = 0;
@@ -54,18 +61,25 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
         let written = load.finish();
         anyhow::ensure!(written.gave_up.is_none(), "a client gave up: {:?}", written.gave_up);
         for sent in written.sent.iter().filter(|sent| sent.acked >= began) {
-            let longest = if sent.was_repeated { &mut moving } else { &mut staying };
+            let longest = if sent.began >= copying_began {
+                &mut copying
+            } else if sent.was_repeated {
+                &mut moving
+            } else {
+                &mut staying
+            };
             *longest = (sent.acked - sent.began).max(*longest);
             messages += 1;
         }
     }
     println!(
-        "forget|stored={}|seconds={:.1}|sent={messages}|longest_staying_ms={}|longest_moving_ms={}",
+        "forget|stored={}|seconds={:.1}|sent={messages}|longest_staying_ms={}|longest_moving_ms={}|longest_plain_copy_ms={}",
         args.messages,
         took.as_secs_f64(),
         staying.as_millis(),
-        moving.as_millis()
+        moving.as_millis(),
+        copying.as_millis()
     );
-    anyhow::ensure!(staying <= STAYING_MAX && moving <= MOVING_MAX, "clients waited too long");
+    anyhow::ensure!(staying <= STAYING_MAX + copying && moving <= MOVING_MAX, "clients waited too long");
     Ok(())
 }

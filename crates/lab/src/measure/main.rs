@@ -26,6 +26,7 @@ mod look_back;
 mod oncall;
 mod page_delay;
 mod pager_soak;
+mod plain_copy;
 mod proc;
 mod resources;
 mod siege;

@@ -9,6 +9,7 @@ use anyhow::Context;
 use drill::{Cluster, pass};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
+use rustix::time::{ClockId, clock_gettime};
 use socket2::{Domain, Socket, Type};
 
 /// The unit in which `/proc` counts processor time, on every Linux.
@@ -29,7 +30,7 @@ pub fn cpu_percent(cluster: &Cluster, ids: &[u16], seconds: u64) -> anyhow::Resu
         .collect()
 }
 
-/// Returns the processor time that a process has used so far. `pid` is its id, or `thread-self` for the calling thread.
+/// Returns the processor time that a process has used so far.
 pub fn cpu_of(pid: &str) -> anyhow::Result<Duration> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
     let (_, fields) = stat.rsplit_once(')').context("the program's name stands in parentheses")?;
@@ -43,6 +44,11 @@ pub fn cpu_of_threads(pid: &str) -> anyhow::Result<Duration> {
     let threads = fs::read_dir(format!("/proc/{pid}/task"))?.flatten();
     let stats = threads.filter_map(|thread| fs::read_to_string(thread.path().join("schedstat")).ok());
     Ok(Duration::from_nanos(stats.filter_map(|stat| stat.split(' ').next()?.parse::<u64>().ok()).sum()))
+}
+
+/// Returns the exact processor time of the calling thread.
+pub fn cpu_of_this_thread() -> anyhow::Result<Duration> {
+    Ok(clock_gettime(ClockId::ThreadCPUTime).try_into()?)
 }
 
 /// Returns the resident memory of a process.

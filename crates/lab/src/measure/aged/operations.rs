@@ -18,6 +18,9 @@ pub type Operation = fn(&mut Aged) -> anyhow::Result<()>;
 /// The replica that is stopped, repaired and wiped.
 const REPAIRED: u16 = 3;
 
+/// The operations that spend most of their time copying whole databases.
+pub const COPYING: [&str; 3] = ["backup", "backup --keep", "wiped replica, from a snapshot"];
+
 pub const ALL: &[(&str, Operation)] = &[
     ("nothing for five seconds", |_| {
         drill::pass(Duration::from_secs(5));

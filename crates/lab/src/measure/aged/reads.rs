@@ -223,13 +223,12 @@ fn page_limit(cluster: &Cluster) -> anyhow::Result<f64> {
     let mut query =
         state.prepare(&format!("SELECT * FROM messages LEFT JOIN notes ON message = id WHERE id IN ({ids})"))?;
     let columns = query.column_count();
-    let cpu = || Duration::try_from(rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime));
-    let before = cpu()?;
+    let before = proc::cpu_of_this_thread()?;
     for _ in 0..ROUNDS {
         let mut rows = query.query([])?;
         while let Some(row) = rows.next()? {
             (0..columns).try_for_each(|column| row.get_ref(column).map(drop))?;
         }
     }
-    Ok(((cpu()? - before) / ROUNDS).as_secs_f64() * 1e6)
+    Ok(((proc::cpu_of_this_thread()? - before) / ROUNDS).as_secs_f64() * 1e6)
 }

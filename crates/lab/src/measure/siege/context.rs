@@ -102,7 +102,7 @@ impl AttackContext {
         // Of this thread alone, as Linux has it.
         nice(NICE)?;
         self.begun = Instant::now();
-        self.used_before = proc::cpu_of("thread-self")?;
+        self.used_before = proc::cpu_of_this_thread()?;
         Ok(())
     }
 
@@ -114,7 +114,7 @@ impl AttackContext {
     /// Pauses while this thread has used more than its share, and returns whether there is time left. Every loop of an attack calls it.
     pub fn should_continue(&mut self) -> anyhow::Result<bool> {
         if self.last_check.elapsed() >= CHECK_INTERVAL {
-            let used = proc::cpu_of("thread-self")?.saturating_sub(self.used_before);
+            let used = proc::cpu_of_this_thread()?.saturating_sub(self.used_before);
             let due = used.div_f64(SHARE_MAX);
             drill::pass(due.saturating_sub(self.begun.elapsed()).min(self.left()));
             self.last_check = Instant::now();
