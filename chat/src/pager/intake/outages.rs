@@ -364,7 +364,9 @@ impl KeyHistory {
         let may_end_undated = (!is_copy || is_own) && self.arrived_after_trigger(new) && !new.has_expired;
         // The sender's clock may have been set back while this waited in a stalled host.
         let is_overtaken = new.is_doubted_hook() && self.triggers.iter().any(|old| old.arrived_long_after(&said));
-        let ends_outage = match self.trigger.and_then(|trigger| new.compare_times(&trigger)) {
+        let order = self.trigger.and_then(|trigger| new.compare_times(&trigger));
+        let is_of_earlier_outage = new.is_doubted_hook() && order == Some(Ordering::Less);
+        let ends_outage = match order {
             Some(order) => order.is_gt() && !is_overtaken,
             None => may_end_undated,
         };
@@ -377,7 +379,7 @@ impl KeyHistory {
         if is_newest || closes_incident {
             self.recovery = Some(said);
         }
-        if ends_outage || !is_open {
+        if ends_outage || !is_open && !is_of_earlier_outage {
             self.is_firing = false;
             self.originals.clear();
         }

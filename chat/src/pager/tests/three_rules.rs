@@ -95,6 +95,18 @@ fn an_overtaken_copy_from_a_fast_clock_does_not_let_an_old_recovery_end_a_newer_
 }
 
 #[test]
+fn a_late_recovery_of_an_earlier_outage_does_not_let_a_resolved_one_be_recorded_again() {
+    for (rules, is_recorded_again) in [(Feature::OneScale, true), (Feature::UnseenTriggers, false)] {
+        let mut story = Story::new(Hook, rules);
+        let newest_message = |story: &Story| story.world.state.room(ROOM).map(|room| room.expect("it exists").newest);
+        story.play("wait 60, fire @10, resolve, ok @5, ok @30");
+        let before = newest_message(&story);
+        story.play("fire @20 v2, none");
+        assert_eq!(newest_message(&story) != before, is_recorded_again, "{rules:?}");
+    }
+}
+
+#[test]
 fn an_answer_covers_what_was_firing_at_that_severity() {
     let cases = [
         (Plain, "fire warning, ack, fire warning v2, quiet, fire critical, pages"),
