@@ -96,8 +96,7 @@ pub struct Copy {
 impl Copy {
     /// Writes the copy with all mutants in it. Unchanged files keep their modification times, so that little is built again.
     pub fn create(package: &Path, mutants: &[Mutant]) -> Result<Self, String> {
-        let program = std::env::current_exe().expect("a test knows its own path");
-        let target = program.ancestors().nth(3).expect("target/profile/deps/test").to_owned();
+        let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().expect("it is in the target directory").to_owned();
         let copy = Self { root: target.join("mutants"), target };
         let mut written = BTreeSet::new();
         let libraries = LIBRARIES.map(|name| if name == "chat" { name.to_owned() } else { format!("crates/{name}") });

@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use crate::run;
 
 /// What `src/main.rs` imports.
-const LIBRARIES: [&str; 4] = ["plainsong", "plainsong_platform", "plainsong_server", "rustix"];
+const IMPORTED: [&str; 4] = ["plainsong", "plainsong_platform", "plainsong_server", "rustix"];
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -26,7 +26,7 @@ pub fn static_program() -> &'static Path {
     static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
     PROGRAM.get_or_init(|| {
         let program = folder().join("plainsong");
-        let built = std::env::current_exe().expect("a test knows its own path");
+        let libraries = libraries();
         let mut link = Command::new("rustc");
         link.args([
             "src/main.rs",
@@ -35,18 +35,21 @@ pub fn static_program() -> &'static Path {
             "-Ctarget-feature=+crt-static",
             "-Cstrip=symbols",
         ]);
-        link.arg("-L").arg(built.parent().expect("it is in a folder")).arg("-o").arg(&program).current_dir(root());
-        for (name, file) in LIBRARIES.into_iter().zip(libraries()) {
-            link.arg("--extern").arg(format!("{name}={}", file.display()));
+        link.arg("-o").arg(&program).current_dir(root());
+        for (name, file) in &libraries {
+            link.arg("-L").arg(file.parent().expect("it is in a folder"));
+            if IMPORTED.contains(&name.as_str()) {
+                link.arg("--extern").arg(format!("{name}={}", file.display()));
+            }
         }
         run(&mut link);
         program
     })
 }
 
-/// The files of [`LIBRARIES`] that this test was linked with. Only cargo knows which they are. It builds nothing, and prints one object a
-/// line.
-fn libraries() -> [PathBuf; 4] {
+/// The name and the file of each library that this test was built with. Only cargo knows which they are. It builds nothing, and prints one
+/// object a line.
+fn libraries() -> Vec<(String, PathBuf)> {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.args(["test", "--no-run", "--offline", "--test=package", "--message-format=json"]).current_dir(root());
     // What cargo tells tests about their package. Build scripts of some libraries watch these variables, and would run again.
@@ -56,17 +59,12 @@ fn libraries() -> [PathBuf; 4] {
     }
     // `.ci/tests` sets this one for the test harness.
     cargo.env_remove("RUSTC_BOOTSTRAP");
-    let said = run(&mut cargo);
-    LIBRARIES.map(|library| {
-        let is_library =
-            |message: &serde_json::Value| message["target"]["name"] == library && message["target"]["kind"][0] == "lib";
-        let messages = said.lines().filter_map(|line| serde_json::from_str(line).ok());
-        let mut files = messages.filter(is_library).filter_map(|message| {
-            let files = message["filenames"].as_array()?;
-            files.iter().filter_map(serde_json::Value::as_str).find(|file| file.ends_with(".rlib")).map(PathBuf::from)
-        });
-        files.next_back().unwrap_or_else(|| panic!("cargo names no library {library}: {said}"))
-    })
+    let library_of = |message: serde_json::Value| {
+        let mut files = message["filenames"].as_array()?.iter().filter_map(serde_json::Value::as_str);
+        let file = files.find(|file| file.ends_with(".rlib") || file.ends_with(".so"))?;
+        Some((message["target"]["name"].as_str()?.to_owned(), PathBuf::from(file)))
+    };
+    run(&mut cargo).lines().filter_map(|line| library_of(serde_json::from_str(line).ok()?)).collect()
 }
 
 /// The Debian package with this program.

@@ -66,7 +66,7 @@ impl HttpsConnector {
     /// Creates a connector that uses no proxy.
     #[cfg(test)]
     pub(crate) fn direct() -> Self {
-        Self { proxies: Matcher::builder().build(), authorities: Vec::new(), tls: OnceLock::new() }
+        Self { proxies: Matcher::builder().build_lossy(), authorities: Vec::new(), tls: OnceLock::new() }
     }
 
     /// Opens a TLS connection. The certificate must be valid for `host`, even through a proxy. The caller limits the time.
@@ -146,7 +146,7 @@ fn proxy_matcher(proxy: &str, exceptions: &str) -> Matcher {
     if exceptions.split(',').any(|entry| entry.trim() == "*") {
         exceptions += ",0.0.0.0/0,::/0";
     }
-    Matcher::builder().https(proxy).no(exceptions).build()
+    Matcher::builder().https(proxy).no(exceptions).build_lossy()
 }
 
 fn tls_connector(authorities: &[CertificateDer<'static>]) -> TlsConnector {

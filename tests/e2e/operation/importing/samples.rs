@@ -24,7 +24,7 @@ fn list(value: &Value) -> &[Value] {
 
 fn read_slack(path: &Path) -> Chats {
     let mut zip = zip::ZipArchive::new(File::open(path).expect("it exists")).expect("a ZIP");
-    let mut names: Vec<String> = zip.file_names().map(str::to_owned).collect();
+    let mut names: Vec<String> = zip.file_names().map(|name| name.expect("a name").into_owned()).collect();
     names.sort();
     // One user id can appear under several names. It is one account, which gets the first of them.
     let mut names_by_id = BTreeMap::new();
