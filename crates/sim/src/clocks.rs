@@ -31,16 +31,19 @@ fn world(hosts: usize) -> World {
     world
 }
 
-/// Crashes one leader after another until `host` leads.
+/// Crashes one leader after another until `host` leads. Each stays down while the next one leads, so its log is too short to win again.
 fn force_leader(world: &mut World, host: usize) {
+    let mut down = None;
     for _ in 0..100 {
-        match world.leader() {
-            Some(leader) if leader == host => return,
-            Some(leader) => {
-                world.crash(leader);
-                world.start_after(leader, 500 * MS);
-            }
-            None => {}
+        let leader = world.leader();
+        if let Some(crashed) = down.take() {
+            world.start_after(crashed, 500 * MS);
+        } else if leader == Some(host) {
+            return;
+        }
+        if let Some(other) = leader.filter(|leader| *leader != host) {
+            world.crash(other);
+            down = Some(other);
         }
         world.run_until(world.now + SECOND);
     }

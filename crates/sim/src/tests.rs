@@ -38,10 +38,18 @@ const SEEDS_WITH_TEAMS: u64 = 24;
 const SEEDS_WITH_FORGETTING: u64 = 48;
 
 fn run_all(seeds: impl Iterator<Item = u64>) -> Summary {
+    run_until(seeds, |_| false)
+}
+
+/// Like [`run_all`], but stops as soon as the sum so far is enough.
+fn run_until(seeds: impl Iterator<Item = u64>, mut is_enough: impl FnMut(&Summary) -> bool) -> Summary {
     capture_panics();
     let mut all = Summary::default();
     let mut failed = Vec::new();
     for seed in seeds {
+        if is_enough(&all) {
+            break;
+        }
         match try_seed(seed) {
             Ok(summary) => add(&mut all, summary),
             Err(violation) => {
@@ -56,6 +64,14 @@ fn run_all(seeds: impl Iterator<Item = u64>) -> Summary {
     }
     assert!(failed.is_empty(), "{} seeds failed", failed.len());
     all
+}
+
+/// Runs seeds until each name has been counted under the prefix, and returns those that never were.
+fn find_uncounted(seeds: impl Iterator<Item = u64>, prefix: &str, mut names: Vec<String>) -> Vec<String> {
+    let is_counted = |all: &Summary, name: &String| all.contains_key(&format!("{prefix}_{name}"));
+    let all = run_until(seeds, |all| names.iter().all(|name| is_counted(all, name)));
+    names.retain(|name| !is_counted(&all, name));
+    names
 }
 
 /// The first seed: 1, or `SIM_FROM`.
@@ -165,14 +181,9 @@ fn terminals_send_every_request_of_the_table() {
     missing.extend(FORMS.split_whitespace().map(str::to_owned));
     // The model knows no provider and no passes, so this request is only refused here. The session's tests and a browser run it.
     missing.retain(|name| name != "company");
-    for seed in on_call_seeds(1, SEEDS_WITH_ON_CALL).zip(team_seeds(1, 2 * SEEDS_WITH_TEAMS)).flat_map(<[u64; 2]>::from)
-    {
-        let summary = run_all(std::iter::once(seed));
-        missing.retain(|name| !summary.contains_key(&format!("ok_{name}")));
-        if missing.is_empty() {
-            break;
-        }
-    }
+    let seeds =
+        on_call_seeds(1, SEEDS_WITH_ON_CALL).zip(team_seeds(1, 2 * SEEDS_WITH_TEAMS)).flat_map(<[u64; 2]>::from);
+    let missing = find_uncounted(seeds, "ok", missing);
     println!("requests that no terminal has sent with success: {missing:?}; see crates/sim/src/terminals");
     assert!(missing.is_empty());
 }
@@ -276,14 +287,8 @@ const CASES_OF_RULE_1: &str = "lasting_outages late_triggers_of_lasting_outages 
 #[test]
 #[ignore = "slow"]
 fn senders_meet_every_case_of_rule_1() {
-    let mut missing = Vec::from_iter(CASES_OF_RULE_1.split_whitespace());
-    for seed in on_call_seeds(1, 10 * SEEDS_WITH_ON_CALL).filter(|seed| has_senders(*seed)) {
-        let summary = run_all(std::iter::once(seed));
-        missing.retain(|case| !summary.contains_key(&format!("oncall_{case}")));
-        if missing.is_empty() {
-            break;
-        }
-    }
+    let seeds = on_call_seeds(1, 10 * SEEDS_WITH_ON_CALL).filter(|seed| has_senders(*seed));
+    let missing = find_uncounted(seeds, "oncall", CASES_OF_RULE_1.split_whitespace().map(str::to_owned).collect());
     println!("cases that no sender has met: {missing:?}; see crates/sim/src/terminals/senders.rs");
     assert!(missing.is_empty());
 }

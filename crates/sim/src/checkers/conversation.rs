@@ -360,7 +360,8 @@ impl Conversation {
     fn is_reading_public_room(&self, room: &str, model: &Model, committed: Index) -> bool {
         self.asked.front().is_some_and(|asked| {
             let is_public = |at| model.rooms.named_at(room, at).is_some_and(|id| model.rooms.is_open(id, at));
-            matches!(asked.words()[0], "thread" | "toplevel" | "find") && (asked.floor.0..=committed.0).any(is_public)
+            let mut moments = (asked.floor.0..=committed.0).map(|index| model.id_at(Index(index)));
+            matches!(asked.words()[0], "thread" | "toplevel" | "find") && moments.any(is_public)
         })
     }
 

@@ -129,7 +129,7 @@ impl World {
                 let name = newcomer.map_or(name, |(name, _)| name);
                 vec![format!("admin|welcome|{name}"), format!("traits|{name}")]
             }
-            18 => vec![format!("admin|newcomers{}", self.pick(&["", "|>pg3"]))],
+            18 => vec![format!("admin|newcomers{}", self.pick(&["", "|>pg3"])), "admin|setup".to_owned()],
             19 => self.draw_integration_request(&room),
             0..4 | 14 if may_create => {
                 vec![format!("admin|invite|{}|{}|{room}", self.pick(&["1s", "24h", "24h"]), self.rng.u8(1..5))]
@@ -140,7 +140,7 @@ impl World {
             9 => vec![format!("admin|resume|{name}"), format!("whois|{name}")],
             10 | 11 => vec![format!("admin|erase|{}", self.draw_message(&room)), format!("pins|{room}")],
             12 | 13 => vec![format!("admin|owner|{room}|{name}"), format!("members|{room}")],
-            _ => vec![self.pick(&["admin|links", "admin|links", "admin|setup"]).to_owned()],
+            _ => vec!["admin|links".to_owned()],
         }
     }
 

@@ -322,7 +322,9 @@ impl Model {
         let room = self.room_of_member_at(asker.account, name, now)?;
         let is_listed = COMMAND_ROOMS.contains(&name);
         let mut people = self.rooms.available_throughout(room, now, now + 1);
-        people.retain(|account| self.paging.roster_at(room, now).accounts().any(|one| one == *account));
+        let roster = self.paging.roster_at(room, now);
+        let is_of_target = |account| roster.targets.iter().any(|target| target.available.contains(&account));
+        people.retain(|account| roster.accounts().any(|one| one == *account) || is_of_target(*account));
         people.sort_unstable();
         let methods = |contacts: &[(&str, Contact)]| Vec::from_iter(contacts.iter().map(|one| one.0)).join(",");
         let mut lines = Vec::new();
