@@ -65,6 +65,9 @@ const ABOUT_MESSAGES: [&str; 13] = [
 /// The one answer that has been corrected, before and after: release 0.7.0 left the key of a calendar out of the list of devices.
 const CORRECTION: [&str; 2] = ["Linux\n  ok|device|1\n", "Linux\n  device|calendar|||Calendar link\n  ok|device|2\n"];
 
+/// `verify` does not mention a search index with an earlier layout, because the replica builds it anew. `find` shows that it does.
+const INDEX_LINE: &str = "  index  search.db: sound\n";
+
 /// The questions whose answers change with a restore, because unresolved incidents page again.
 const ABOUT_PAGING: [&str; 2] = ["> incidents", "> history|#pager"];
 
@@ -134,6 +137,7 @@ fn check(kept: &Kept, from: Source) {
         let Ok(recorded) = fs::read_to_string(&page) else { continue };
         let recorded = from.lasting_part(&recorded.replace(CORRECTION[0], CORRECTION[1]));
         let answers = kept.answers(binary(), &release, from, &recorded);
+        let [recorded, answers] = [recorded, answers].map(|page| page.replace(INDEX_LINE, ""));
         if let Some(difference) = first_difference(&recorded, &answers) {
             panic!("{}: {difference}", page.display());
         }

@@ -41,7 +41,6 @@ fn a_caller_learns_who_is_on_call_and_who_has_answered_and_nothing_else() {
     for name in ["erin", "extra"] {
         team.add_account(&cluster, name);
     }
-    done(&operator(&cluster, &["admin", &team.real_name("extra")], ""));
     team.by("carol").expect("leave|#ops", "ok|leave|#ops");
     team.by("anna").expect("leave|#ops|dave", "ok|leave|#ops");
     for request in ["oncall|#ops", "trigger|#ops|||x"] {
@@ -52,6 +51,11 @@ fn a_caller_learns_who_is_on_call_and_who_has_answered_and_nothing_else() {
     team.set("callers|anyone");
     for (name, role) in ROLES {
         let mut caller = team.log_in(&cluster, 1, name);
+        if role == "an admin" {
+            caller.expect("passwd|correct horse", &format!("ok|passwd|{name}"));
+            done(&operator(&cluster, &["admin", &team.real_name(name)], ""));
+            assert_lines(&[caller.next_pushed()], &[format!("event|{name}|*|profile|@operator|role")]);
+        }
         assert_lines(&caller.request("oncall"), &["callable|#ops|bob", "ok|oncall||1"]);
         assert_lines(&caller.request("oncall|#ops"), &["oncall|bob|0", "ok|oncall|#ops|-"]);
         let id = field(&caller.expect("trigger|#ops|||the shop is down", "ok|trigger|*|new|*"), 2).to_owned();

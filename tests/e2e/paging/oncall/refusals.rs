@@ -82,7 +82,6 @@ fn malformed_requests_are_refused() {
         "set|#ops|rotation|anna,bob,anna",
         "set|#ops|rotation|anna,bob|1w",
         "set|#ops|rotation|anna,bob||2055-01-04T09:00[UTC]",
-        "oncall",
         "oncall|#ops|tomorrow",
         "override|#ops",
         "override|#ops|bob|soon|8h",

@@ -261,7 +261,7 @@ fn a_page_to_a_room_without_a_rotation_offers_those_with_one() {
         let mut alice = TestUser::logged_in();
         alice.receives_in_room("#ops", 7, "hello");
         assert_eq!(alice.types("/page #lunch help\r"), ["oncall|#lunch"]);
-        alice.is_answered(OkLine::Later("oncall|#lunch|-"));
+        alice.receives_reply(&["rotation||||5m|0"], OkLine::Later("oncall|#lunch|-"));
         assert_eq!(alice.types(""), ["oncall|#ops"]);
         assert!(
             alice.receives_reply(&["oncall|bob|0"], OkLine::Later("oncall|#ops|-")).contains("1  #ops: bob is on call")
