@@ -61,6 +61,8 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   let current;
   /** The invitation that is accepted as soon as an account is signed in. @type {Redemption | undefined} */
   let pending;
+  /** The display name that is set as soon as its account is signed in. @type {{ name: string, displayName: string } | undefined} */
+  let newcomer;
   /** Whether a welcome link has just set the password. */
   let isWelcomed = false;
 
@@ -208,7 +210,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   }
 
   /** Signs in to the link's account, and opens its first room. @param {NonNullable<Redemption['link']>} link @param {string} name @param {string} password @param {string} displayName */
-  async function enter(link, name, password, displayName) {
+  function enter(link, name, password, displayName) {
     const before = talk.login.account?.name;
     if (before === name) talk.login.out('');
     else if (before) signOut();
@@ -220,7 +222,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
     isWelcomed = link.kind === 'welcome';
     offer.makeTo(name);
     if (link.kind === 'admin') talk.keep.set(CHECKLIST_OWNER, name);
-    if (displayName) talk.fail(await talk.profile.setDisplayName(displayName));
+    newcomer = displayName ? { name, displayName } : undefined;
   }
 
   addEventListener('popstate', takeLink);
@@ -236,6 +238,10 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
     if (pending && talk.isIn) {
       accept(pending);
       pending = undefined;
+    }
+    if (newcomer?.name === talk.me && talk.isIn) {
+      talk.profile.setDisplayName(newcomer.displayName).then((problem) => talk.fail(problem));
+      newcomer = undefined;
     }
     if (isWelcomed && talk.profile.resets.length) {
       // The server records a first password like a reset. That is no news to the person who has just chosen it.
