@@ -128,7 +128,7 @@ test('an imported group chat is listed with the direct messages, and notifies li
   assert.equal(await row(bob, 'rooms', GROUP).count(), 0);
   await send('anna', 'send|#general|nothing urgent', `send|${GROUP}|lunch?`);
   await notified(bob, 'lunch?');
-  await row(bob, 'people', GROUP).and(bob.locator('.urgent')).waitFor();
+  await row(bob, 'foryou', GROUP).and(bob.locator('.urgent')).waitFor();
   await until('the away command runs for the absent member', () => readFileSync(awayLog, 'utf8').includes('lw 1 anna\n'));
   assert.doesNotMatch(readFileSync(awayLog, 'utf8'), /^(sk|anna) /m);
 
@@ -158,7 +158,7 @@ test('a new group chat notifies from its first message, and follows its members'
   await notified(bob, 'first words');
   await look(anna, 'group-phone');
   await send('root', 'join|#anna-bob-root|zed', 'leave|#anna-bob-root');
-  await row(bob, 'people', '#anna-bob-root').getByText('Anna Berg @anna, Zed Young @zed').waitFor();
+  await row(bob, 'foryou', '#anna-bob-root').getByText('Anna Berg @anna, Zed Young @zed').waitFor();
   await send('anna', 'set|#anna-bob-root|access|open');
   await row(bob, 'rooms', '#anna-bob-root').waitFor();
 
@@ -196,7 +196,7 @@ test('an admin sees who has never signed in, and a welcome link leads a person t
   await box(page, 'New password').fill(PASSWORD);
   await look(page, 'welcome');
   await button(page, 'Set password').click();
-  await row(page, 'people', GROUP).click();
+  await row(page, 'foryou', GROUP).click();
   await line(page, 'just the three of us').waitFor();
   assert.equal(await page.locator('#resetnotice').isVisible(), false);
   await admin.getByRole('tab', { name: 'Newcomers' }).click();

@@ -125,7 +125,9 @@ test('saving an emptied edit offers to delete the message', async () => {
 
 test('Default for members shows what is set, whatever the owner has chosen for herself', async () => {
   script('ann')('join|#ops', 'set|#ops|notify|all', 'notify|#ops|nothing');
-  const page = await desk.guest('ann', ['#ops']);
+  const page = await desk.guest('ann', []);
+  await button(page, 'Muted').click();
+  await desk.open(page, '#ops');
   await button(page, '1 online').click();
   await until('it is shown', async () => (await page.getByLabel('Default for members').inputValue()) === 'all');
   assert.deepEqual(

@@ -214,16 +214,22 @@ testBoth('a reload forgot a click on a link to a message', async (hand) => {
   const { id } = fake.said[0];
   const address = `${fake.doors[0]}/#@bob/${id}`;
   bob(`reply|${id}|see ${address}`);
+  const original = line(page, 'look at this').and(page.locator('.text'));
+  const press = async (/** @type {import('playwright-core').Locator} */ target) => {
+    // The link's quote moves what is above it when its text arrives.
+    await page.locator('.linked-text').waitFor();
+    await hand.press(target);
+  };
   const isKept = async () => {
-    await seen(line(page, 'look at this'));
+    await seen(original);
     await page.reload();
-    await seen(line(page, 'look at this'));
+    await seen(original);
     assert.equal(page.url(), address);
     await hand.press(button(page, '↓ Newest'));
   };
-  await hand.press(page.getByRole('link', { name: address }));
+  await press(page.getByRole('link', { name: address }));
   await isKept();
-  await hand.press(page.getByRole('button', { name: 'look at this' }));
+  await press(page.getByRole('button', { name: 'look at this' }));
   await isKept();
   // From a mail.
   await page.goto('about:blank');

@@ -116,7 +116,7 @@ test('a copy of several messages has their texts, and no labels of buttons', { s
   await browser.see('#log .line:not(.sending)', 'one');
   await bob.send('#ops', Array(25).fill('two').join('\u2028'));
   await bob.send('#ops', 'three');
-  await browser.see('#log .line:last-child:has(#tools)', 'three');
+  await browser.see('#log:has(#tools) .line:last-child', 'three');
   await browser.run('const log = document.getElementById("log"); log.focus(); getSelection().selectAllChildren(log)');
   await browser.driver.actions().keyDown(Key.CONTROL).sendKeys('c').keyUp(Key.CONTROL).perform();
   await browser.type('#message', Key.chord(Key.CONTROL, 'v'));
