@@ -139,7 +139,7 @@ async fn show_progress(stats: Rc<RefCell<BenchStats>>) {
     output::overwrite("warming up");
     let BenchStats { begins, ends, .. } = *stats.borrow();
     let mut every = tokio::time::interval_at((begins + Duration::from_secs(1)).into(), Duration::from_secs(1));
-    for second in 1.. {
+    for second in 1..u64::MAX {
         every.tick().await;
         let recent = &mut stats.borrow_mut().recent;
         let [median, tail] = [0.5, 0.99].map(|share| millis(recent.value_at_quantile(share)));

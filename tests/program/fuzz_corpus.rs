@@ -93,7 +93,7 @@ fn the_export_corpus_passes_with_random_damage() {
             let mut damaged = input.to_vec();
             let at = random.usize(..damaged.len());
             let quotes: Vec<usize> = memchr::memchr_iter(b'"', &damaged).collect();
-            match (random.u8(..8), random.choice(quotes.chunks_exact(2))) {
+            match (random.u8(..8), random.choice(quotes.as_chunks::<2>().0)) {
                 (0, _) => damaged.truncate(at),
                 (3.., Some(&[open, close])) => {
                     drop(damaged.splice(open..=close, VALUES[random.usize(..VALUES.len())].to_vec()))

@@ -77,7 +77,7 @@ fn in_container(file: &Path, id: u16) -> HostSetup {
     if env::var_os(COMPOSE_VARIABLE).is_some() {
         setup.file = COMPOSE_CONFIG.to_owned();
         let copy = format!("mkdir -p packaging/settings && cp packaging/compose-config.yaml {COMPOSE_CONFIG}");
-        setup.create_command = Some(copy).filter(|_| !file.ends_with(COMPOSE_CONFIG));
+        setup.create_command = (!file.ends_with(COMPOSE_CONFIG)).then_some(copy);
         setup.apply_command = "scripts/compose_restart.sh".to_owned();
         setup.backup_command = format!("docker compose exec -T replica{id} {backup}");
     } else if lasting_mount(file).is_none() {

@@ -114,7 +114,7 @@ impl Cluster {
     fn prepare_on(binary: &Path, options: &ClusterOptions, hosts: &[Host]) -> Result<Self, DrillError> {
         let ports = free_ports(hosts.len() * 2)?;
         let replicas: Vec<Replica> = (1..)
-            .zip(hosts.iter().zip(ports.chunks_exact(2)))
+            .zip(hosts.iter().zip(ports.as_chunks::<2>().0))
             .map(|(id, (host, pair))| {
                 Replica::new(Placing { id, host: host.address, port: pair[0], internal_port: pair[1] }, &host.enter)
             })

@@ -335,10 +335,7 @@ impl World {
                 (*to, self.blocked[wire.peer_of(*to)][*to].min(self.now + RETRANSMIT_INTERVAL))
             }
             Event::Terminal { terminal, session, event } => {
-                match self.host_of_terminal_event(*terminal, *session, event) {
-                    Some(host) => (host, 0),
-                    None => return None,
-                }
+                (self.host_of_terminal_event(*terminal, *session, event)?, 0)
             }
             Event::BreakIfBlocked { .. }
             | Event::Start { .. }

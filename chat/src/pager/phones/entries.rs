@@ -41,7 +41,7 @@ impl PhoneEntry {
             Some(RingingPage {
                 page: PhonePage::parse(page)?,
                 sender: number::parse(sender).filter(|id| *id <= MESSAGE_ID_MAX)?,
-                receipt: Some(ServiceId::parse(receipt)?).filter(|_| !receipt.is_empty()),
+                receipt: (!receipt.is_empty()).then_some(ServiceId::parse(receipt)?),
             })
         };
         match args.split('|').collect::<Vec<_>>()[..] {

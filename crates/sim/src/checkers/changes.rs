@@ -41,7 +41,7 @@ pub fn check_change(model: &Model, asked: &TypedRequest, answer: &str) -> Option
         ("resolve", [ids]) if ids.contains(',') => (format!("|38|{args}\n"), Some(last)),
         ("set", [_, "hours" | "hours_for", _]) => (format!("|20|{args}\n"), None),
         ("absence", ["preview" | "of", ..]) => return None,
-        ("absence", [.., first, _]) => (format!("|66|{args}\n"), Some(last).filter(|_| *first != "remove")),
+        ("absence", [.., first, _]) => (format!("|66|{args}\n"), (*first != "remove").then_some(last)),
         ("device", ["label", label]) => (format!("|{label}\n"), None),
         ("device", ["remove", method @ ("ntfy" | "pushover"), ..]) => (format!("|54|remove|{method}|"), None),
         ("device", ["remove", id, ..]) if has_logged(&format!("|69|remove|{id}")) => {

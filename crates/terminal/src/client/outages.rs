@@ -82,7 +82,7 @@ impl OutageTracker {
     pub(super) fn deadline(&self, asked: Option<Instant>) -> Option<Instant> {
         match &self.outage_in_progress {
             Some(outage_in_progress) => {
-                Some(outage_in_progress.since + REPORT_AFTER).filter(|_| !outage_in_progress.is_reported)
+                (!outage_in_progress.is_reported).then_some(outage_in_progress.since + REPORT_AFTER)
             }
             None => asked.map(|asked| self.waits_since(asked) + LATE_AFTER),
         }

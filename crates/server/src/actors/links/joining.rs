@@ -93,7 +93,7 @@ pub async fn request_address_update(
     let question = OperatorRequest::Change(MemberChange::Join(me, at.clone()));
     let mut directory = identity.shared.directory.subscribe();
     let mut last_logged = String::new();
-    for turn in 0_usize.. {
+    for turn in 0..usize::MAX {
         drop(
             directory.wait_for(|directory| directory.needs_address_update).await.expect("`identity` holds the sender"),
         );

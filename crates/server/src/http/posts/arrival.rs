@@ -62,7 +62,7 @@ impl ArrivalClock {
                 (at.checked_sub(waited).unwrap_or(at).min(latest), None)
             }
             Prelude::Accepted { .. } => (latest, None),
-            Prelude::Answered(at) => (latest, Some(at).filter(|_| age < LATE_AFTER && at + LATE_AFTER < latest)),
+            Prelude::Answered(at) => (latest, (age < LATE_AFTER && at + LATE_AFTER < latest).then_some(at)),
         };
         let micros_since = |time: Instant| now.duration_since(time).as_micros() as u64;
         let mut position = (FIRST_POSITION + micros_since(self.start)).saturating_sub(micros_since(earliest));

@@ -118,7 +118,7 @@ impl Paging {
             PagingLine::Tried(id, _) => {
                 let attempt = self.attempt_mut(*id, from);
                 attempt.has_answer_arrived = true;
-                attempt.late_answer_at = Some(now).filter(|_| attempt.asked_at + SILENCE_MIN < now);
+                attempt.late_answer_at = (attempt.asked_at + SILENCE_MIN < now).then_some(now);
             }
         }
     }

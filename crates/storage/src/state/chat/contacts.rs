@@ -29,7 +29,7 @@ fn ledger([_, day, member_tests, other_tests]: [u64; 4], [key]: [&str; 1]) -> Op
 }
 
 fn ringing_page([id, sender]: [u64; 2], [page, receipt]: [&str; 2]) -> Option<(u64, RingingPage)> {
-    let receipt = Some(ServiceId::parse(receipt)?).filter(|_| !receipt.is_empty());
+    let receipt = (!receipt.is_empty()).then_some(ServiceId::parse(receipt)?);
     Some((id, RingingPage { page: PhonePage::parse(page)?, sender, receipt }))
 }
 

@@ -33,8 +33,8 @@ pub(crate) fn crc(numbers: &[u64], texts: &[&str]) -> u32 {
     // Hash large slices: most of the cost of an update is its setup.
     for some in numbers.chunks(NUMBERS_AT_ONCE) {
         let mut bytes = [0; NUMBERS_AT_ONCE * size_of::<u64>()];
-        for (position, number) in bytes.chunks_exact_mut(size_of::<u64>()).zip(some) {
-            position.copy_from_slice(&number.to_le_bytes());
+        for (position, number) in bytes.as_chunks_mut().0.iter_mut().zip(some) {
+            *position = number.to_le_bytes();
         }
         hasher.update(&bytes[..size_of_val(some)]);
     }

@@ -109,12 +109,12 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
         16 => LeaderRecord::Forwarded(duty.notice),
         17 | 22 | 23 => LeaderRecord::Handoff(Handoff {
             version: duty.handoff_version,
-            account: Some(AccountId(rng.u64(2..5))).filter(|_| rng.bool()),
+            account: rng.bool().then(|| AccountId(rng.u64(2..5))),
             ways: PagingWay::ALL[..rng.usize(..3)].to_vec(),
             until: None,
             warning: chat::Text::new("a|b").ok().filter(|_| rng.bool()),
             news: rng.bool().then(|| chat::ScheduleNews {
-                backup: Some(AccountId(rng.u64(2..5))).filter(|_| rng.bool()),
+                backup: rng.bool().then(|| AccountId(rng.u64(2..5))),
                 concerned: (2..rng.u64(2..6)).map(AccountId).collect(),
                 text: chat::Text::new("a, b").ok().filter(|_| rng.bool()),
             }),

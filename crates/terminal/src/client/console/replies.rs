@@ -174,7 +174,7 @@ impl Console {
                 self.remember_message(&Message { id, from, to: to.clone(), time, text });
                 self.report_new_account(&to, id);
                 let was_reported = self.reported_offline.as_ref() == Some(&to);
-                self.reported_offline = Some(to.clone()).filter(|_| !online);
+                self.reported_offline = (!online).then(|| to.clone());
                 if !online && !was_reported {
                     self.print_notice(&format!("{to} is offline, and will get this at their next login"));
                 }
