@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 
 import { Key } from 'selenium-webdriver';
 
+import { Client } from '../../push/client.mjs';
 import { until } from '../../push/wait.mjs';
 import { FULL_ONLY } from '../../tier/tier.mjs';
 import { PASSWORD, startCluster } from '../support/cluster.mjs';
@@ -26,7 +27,7 @@ async function begin(context, size, preferences) {
   const bob = await addMember('bob', cluster.replicas.at(-1));
   const urls = cluster.replicas.map((replica) => cluster.webUrlOf(replica));
   await browser.visit(urls[0]);
-  await browser.signUp('ann');
+  await browser.signIn('ann', '#up');
   await browser.openChat('#ops');
   return { browser, cluster, bob, urls };
 }
@@ -92,6 +93,46 @@ test('one day: sign up, chat, picture, search, a thread, a killed replica, sign 
   await browser.see('#away', new URL(urls[1]).host);
   await until('no other window is open', async () => (await browser.driver.getAllWindowHandles()).length === 1);
   await until('nothing is stored', () => browser.run('return localStorage.length === 0'));
+  await browser.assertNoErrors();
+});
+
+test('a message and a file wait through an outage and a reload, and arrive once', async (context) => {
+  const { browser, cluster } = await begin(context, 3);
+  await browser.run('return navigator.serviceWorker.ready.then(() => true)');
+  const others = cluster.replicas.slice(1);
+  for (const replica of others) await cluster.kill(replica);
+  await browser.say('written in the dark');
+  await browser.attach(SCREENSHOT);
+  await browser.say('with a caption');
+  await browser.see('#waitingactions summary', '2 ');
+  await browser.reload();
+  await browser.see('#log .line.sending', 'written in the dark');
+
+  for (const replica of others) await cluster.start(replica);
+  await browser.see('#log .line:has(img[alt="tall-screenshot.png"])', 'with a caption');
+  const reader = await Client.connect(cluster.replicas[0].port);
+  context.after(() => reader.close());
+  await reader.ok(`login|bob|${PASSWORD}`);
+  const messages = (await reader.lines('history|#ops')).filter((line) => line.startsWith('past|'));
+  assert.deepEqual(
+    messages.map((line) => line.split('|').at(-1)),
+    ['written in the dark', 'with a caption'],
+  );
+  await browser.assertNoErrors();
+});
+
+test('after a sign-in, Activity lists a mention until it is opened', async (context) => {
+  const { browser, bob } = await begin(context, 1);
+  await browser.click('#me');
+  await browser.click('#out');
+  await browser.see('#password');
+  await bob.send('#ops', '@ann can you look at the backups?');
+  await browser.signIn('ann', '#in');
+  await browser.click('#activityentry');
+  await browser.click('#newitems .item', 'can you look at the backups?');
+  await browser.see('#log .line.call', 'can you look at the backups?');
+  await browser.click('#activityentry');
+  await browser.see('#olditems .item', 'can you look at the backups?');
   await browser.assertNoErrors();
 });
 

@@ -83,11 +83,11 @@ export class Browser {
     await (await this.see(selector)).sendKeys(text);
   }
 
-  /** @param {string} name */
-  async signUp(name) {
+  /** @param {string} name @param {'#in' | '#up'} button */
+  async signIn(name, button) {
     await this.type('#name', name);
     await this.type('#password', PASSWORD);
-    await this.click('#up');
+    await this.click(button);
     await this.see('#app');
   }
 
@@ -103,12 +103,17 @@ export class Browser {
     return this.type('#message', text + Key.ENTER);
   }
 
-  /** Sends a picture, waits until the chat has loaded it without a click, and returns its size. @param {string} path @param {string} name @returns {Promise<number[]>} */
-  async sendPicture(path, name) {
+  /** @param {string} path */
+  async attach(path) {
     await this.run('document.getElementById("file").hidden = false');
     await this.driver.findElement(By.id('file')).sendKeys(path);
     await this.see('#files li');
     await this.run('document.getElementById("file").hidden = true');
+  }
+
+  /** Sends a picture, waits until the chat has loaded it without a click, and returns its size. @param {string} path @param {string} name @returns {Promise<number[]>} */
+  async sendPicture(path, name) {
+    await this.attach(path);
     await this.say('');
     const size = 'const it = document.querySelector(arguments[0]); return it?.naturalWidth && [it.naturalWidth, it.naturalHeight]';
     return until(`${name} is loaded`, () => this.run(size, `#log img[alt="${name}"]`));

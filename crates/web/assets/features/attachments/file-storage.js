@@ -46,11 +46,18 @@ async function run(mode, begin) {
   }
 }
 
-/** Resolves with whether the file is stored. @param {string} key @param {Blob} file */
-export const storeFile = async (key, file) => Boolean(await run('readwrite', (files) => files.put(file, key)));
+/** Resolves with whether the file is stored. A private window of Safari stores no `Blob`. @param {string} key @param {Blob} file */
+export async function storeFile(key, file) {
+  const bytes = await file.arrayBuffer().catch(() => undefined);
+  return Boolean(bytes && (await run('readwrite', (files) => files.put({ bytes, type: file.type }, key))));
+}
 
-/** @param {string} key @returns {Promise<Blob | undefined>} */
-export const loadFile = (key) => run('readonly', (files) => files.get(key));
+/** @param {string} key */
+export async function loadFile(key) {
+  /** @type {{ bytes: ArrayBuffer, type: string } | undefined} */
+  const stored = await run('readonly', (files) => files.get(key));
+  return stored && new Blob([stored.bytes], { type: stored.type });
+}
 
 /** Resolves when all files are deleted, or cannot be. */
 export function deleteAllFiles() {

@@ -81,6 +81,8 @@ export class Uploads {
       this.#own.set(key, own);
       storeFile(key, form?.body ?? file).then((isStored) => {
         own.isStored = isStored;
+        // The action or the login may have ended meanwhile.
+        this.#tidiedFor = '';
         this.#needs.onChanged();
       });
       return {
