@@ -9,8 +9,6 @@ use crate::replica::delivery::fanout::FANOUT_CONNECTIONS_MIN;
 const FEW_ROWS: usize = 4;
 /// The cost of storing an idempotency key and deleting the oldest one, in microseconds.
 const KEY: usize = 12;
-/// The cost of storing and indexing the mentions of a message, in microseconds. Unlike the message, they are not written in batches.
-const MENTIONS: usize = 24;
 /// The cost of storing an imported membership, in microseconds.
 const MEMBERSHIP: usize = 24;
 /// The cost of a write that can touch thousands of rows, in microseconds. Most touch few, but hundreds of such writes must not be in flight
@@ -29,7 +27,8 @@ const BYTES: usize = 64;
 pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
     let more = match command {
         Command::Send { context, .. } => {
-            let mentions = if context.mentions.is_empty() { 0 } else { MENTIONS + FEW_ROWS * context.mentions.names() };
+            // Each name may turn out to be a room, whose members are then looked for.
+            let mentions = MANY_ROWS * context.mentions.names();
             let followers = if context.replies_to.is_some() { MANY_ROWS } else { 0 };
             let questions = MANY_ROWS * context.on_call.len();
             message_pushes(readers.saturating_sub(1) as usize) + mentions + followers + questions
@@ -116,10 +115,10 @@ mod tests {
     }
 
     #[test]
-    fn a_single_mention_costs_more_than_its_message() {
-        let mut send = Command::parse("ann#2|5|#ops|@all").expect("a command");
+    fn each_mention_is_charged_for_the_team_that_it_may_reach() {
+        let mut send = Command::parse("ann#2|5|#ops|@dev @qa").expect("a command");
         let Command::Send { context, .. } = &mut send else { panic!("{send:?}") };
-        context.mentions = chat::Mentions::of("@all");
-        assert_eq!(estimate(&send, 0, 1) as usize, 2 * FEW_ROWS + MENTIONS);
+        context.mentions = chat::Mentions::of("@dev @qa");
+        assert_eq!(estimate(&send, 0, 1) as usize, FEW_ROWS + 2 * MANY_ROWS);
     }
 }
