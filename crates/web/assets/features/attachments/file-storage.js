@@ -46,17 +46,27 @@ async function run(mode, begin) {
   }
 }
 
-/** Resolves with whether the file is stored. A private window of Safari stores no `Blob`. @param {string} key @param {Blob} file */
+/** @typedef {Blob | { bytes: ArrayBuffer, type: string }} StoredFile */
+
+/**
+ * Resolves with whether the file is stored. A private window of Safari takes no `Blob`, so it gets the bytes. Other browsers must not wait
+ * for those, because the tab may be closed at once.
+ * @param {string} key @param {Blob} file
+ */
 export async function storeFile(key, file) {
-  const bytes = await file.arrayBuffer().catch(() => undefined);
-  return Boolean(bytes && (await run('readwrite', (files) => files.put({ bytes, type: file.type }, key))));
+  const store = async (/** @type {StoredFile} */ value) => Boolean(await run('readwrite', (files) => files.put(value, key)));
+  if (await store(file)) return true;
+  return file.arrayBuffer().then(
+    (bytes) => store({ bytes, type: file.type }),
+    () => false,
+  );
 }
 
 /** @param {string} key */
 export async function loadFile(key) {
-  /** @type {{ bytes: ArrayBuffer, type: string } | undefined} */
+  /** @type {StoredFile | undefined} */
   const stored = await run('readonly', (files) => files.get(key));
-  return stored && new Blob([stored.bytes], { type: stored.type });
+  return !stored || stored instanceof Blob ? stored : new Blob([stored.bytes], { type: stored.type });
 }
 
 /** Resolves when all files are deleted, or cannot be. */
