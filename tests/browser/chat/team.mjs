@@ -252,7 +252,7 @@ test('the name of an open muted room was invisible', async () => {
   await page.getByRole('main').getByRole('button', { name: '#ops' }).click();
   await page.getByLabel('Notify me about').selectOption('Nothing');
   await page.keyboard.press('Escape');
-  const colours = await page.getByRole('navigation').getByRole('button', { name: '#ops' }).evaluate((row) => {
+  const colours = await page.locator('#muted').getByRole('button', { name: '#ops' }).evaluate((row) => {
     const { color, backgroundColor } = getComputedStyle(row);
     const light = (/** @type {string} */ rgb) => {
       const [r, g, b] = (rgb.match(/\d+/g) ?? []).map((part) => ((Number(part) / 255 + 0.055) / 1.055) ** 2.4);
