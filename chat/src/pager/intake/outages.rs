@@ -364,22 +364,23 @@ impl KeyHistory {
         let may_end_undated = (!is_copy || is_own) && self.arrived_after_trigger(new) && !new.has_expired;
         // The sender's clock may have been set back while this waited in a stalled host.
         let is_overtaken = new.is_doubted_hook() && self.triggers.iter().any(|old| old.arrived_long_after(&said));
-        let order = self.trigger.and_then(|trigger| new.compare_times(&trigger));
-        let is_of_earlier_outage = new.is_doubted_hook() && order == Some(Ordering::Less);
-        let ends_outage = match order {
+        let ends_outage = match self.trigger.and_then(|trigger| new.compare_times(&trigger)) {
             Some(order) => order.is_gt() && !is_overtaken,
             None => may_end_undated,
         };
         let is_newest = !is_copy && !self.recovery.is_some_and(|old| new.precedes(&old, false));
         let has_newest_time = said.time > self.recovery.and_then(|old| old.time);
         if has_newest_time {
-            self.lacks_trigger = !self.is_firing && !is_open;
+            // Without an incident, a late recovery of an earlier outage also ends `is_firing`.
+            let times = self.recovery.and_then(|old| old.time).zip(self.trigger.and_then(|old| old.time));
+            let awaits_recovery = new.is_doubted_hook() && times.is_some_and(|(recovery, trigger)| recovery < trigger);
+            self.lacks_trigger = !self.is_firing && !is_open && !awaits_recovery;
         }
         let closes_incident = is_open && ends_outage && self.is_firing;
         if is_newest || closes_incident {
             self.recovery = Some(said);
         }
-        if ends_outage || !is_open && !is_of_earlier_outage {
+        if ends_outage || !is_open {
             self.is_firing = false;
             self.originals.clear();
         }
