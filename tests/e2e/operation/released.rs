@@ -65,7 +65,7 @@ const ABOUT_MESSAGES: [&str; 13] = [
 /// The one answer that has been corrected, before and after: release 0.7.0 left the key of a calendar out of the list of devices.
 const CORRECTION: [&str; 2] = ["Linux\n  ok|device|1\n", "Linux\n  device|calendar|||Calendar link\n  ok|device|2\n"];
 
-/// `verify` does not mention a search index with an earlier layout, because the replica builds it anew. `find` shows that it does.
+/// This line is not compared. `verify` skips an index of an earlier release, and the answers to `find` check the one that replaces it.
 const INDEX_LINE: &str = "  index  search.db: sound\n";
 
 /// The questions whose answers change with a restore, because unresolved incidents page again.
