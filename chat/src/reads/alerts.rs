@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::choices::{MENTIONS_OF_ROOMS_MAX, mentioned_in, own_mentions};
+use super::choices::{MENTIONS_COUNTED_MAX, MENTIONS_OF_ROOMS_MAX, mentioned_in};
 use super::imports::QuietMessages;
 use crate::limits::{CHATS_PEOPLE_MAX, UNREAD_MAX};
 use crate::requests::choices::level_in;
@@ -13,8 +13,8 @@ use crate::{AccountId, Choice, IdRange, ItemCause, Level, MailboxItem, MessageId
 /// The budget of mailbox entries that one query reads across all chats. Once it is spent, only a few are read from each further chat.
 const ENTRIES_MAX: usize = 4_000;
 const ENTRIES_MIN: usize = 4;
-/// The most records of followed and seen messages that one query reads.
-const RECORDS_MAX: usize = 1_000;
+/// The budget of entries that one query looks up one by one, because a flood elsewhere may hide them.
+const LOOKUPS_MAX: usize = 1_000;
 
 /// The unread messages in one chat that alert an account.
 pub(crate) struct Alerts {
@@ -33,6 +33,60 @@ pub(crate) struct Alerts {
     pub mentions: Vec<MessageId>,
 }
 
+/// The messages that mention an account by name, or are replies in threads that it follows.
+#[derive(Default)]
+struct Items {
+    /// By their room, or by the account itself for direct messages.
+    by_recipient: BTreeMap<AccountId, Vec<MessageId>>,
+    /// Messages that do not alert, because the account has seen them or has unfollowed their thread.
+    settled: BTreeSet<MessageId>,
+}
+
+impl Items {
+    /// Adds the newest items in `range`. If there may be further ones, it returns an id that is greater than theirs.
+    fn add<S: Storage>(
+        &mut self,
+        storage: &S,
+        account: AccountId,
+        range: IdRange,
+    ) -> Result<Option<MessageId>, S::Error> {
+        let mentions = storage.mention_recipients(account, range, MENTIONS_COUNTED_MAX)?;
+        let records = storage.item_records(account, range, MENTIONS_COUNTED_MAX)?;
+        for (id, to) in &mentions {
+            self.by_recipient.entry(*to).or_default().push(*id);
+        }
+        for record in &records {
+            if record.is_seen || record.cause == ItemCause::Unfollowed {
+                self.settled.insert(record.id);
+            } else {
+                self.by_recipient.entry(record.to).or_default().push(record.id);
+            }
+        }
+        let last = MENTIONS_COUNTED_MAX - 1;
+        Ok(mentions.get(last).map(|(id, _)| *id).max(records.get(last).map(|record| record.id)))
+    }
+
+    /// Adds the items between `after` and `before` that are among the newest messages of a room without any item so far.
+    fn add_hidden<S: Storage>(
+        &mut self,
+        storage: &S,
+        account: AccountId,
+        (after, before): (MessageId, MessageId),
+    ) -> Result<(), S::Error> {
+        let mut left = LOOKUPS_MAX;
+        for (room, _) in storage.rooms_of(account, usize::MAX)? {
+            if self.by_recipient.contains_key(&room) {
+                continue;
+            }
+            let entries = newest(storage, (room, None), &QuietMessages::of(storage, room)?, after, &mut left)?;
+            for MailboxItem { id, .. } in entries.into_iter().filter(|entry| entry.id < before) {
+                self.add(storage, account, IdRange::new(id, id))?;
+            }
+        }
+        Ok(())
+    }
+}
+
 /// Returns the account's name, or `None` if it was deleted or is suspended, so that nothing alerts it.
 pub(super) fn name_of_active<S: Storage>(storage: &S, account: AccountId) -> Result<Option<Name>, S::Error> {
     let Some(name) = storage.name_of(account)? else { return Ok(None) };
@@ -48,15 +102,11 @@ pub(crate) fn alerts<S: Storage>(
     sure_after: MessageId,
 ) -> Result<Vec<Alerts>, S::Error> {
     let mine = storage.first_account_named(name)?;
-    let mut own = own_mentions(storage, account, after)?;
-    let mut settled = BTreeSet::new();
-    for record in storage.item_records(account, IdRange::after(after), RECORDS_MAX)? {
-        if record.is_seen || record.cause == ItemCause::Unfollowed {
-            settled.insert(record.id);
-        } else {
-            own.entry(record.to).or_default().push(record.id);
-        }
+    let mut items = Items::default();
+    if let Some(oldest) = items.add(storage, account, IdRange::after(after))?.filter(|id| *id > sure_after) {
+        items.add_hidden(storage, account, (sure_after.max(after), oldest))?;
     }
+    let Items { by_recipient: own, settled } = items;
     let mut found = Vec::new();
     let mut left = ENTRIES_MAX;
     let blocked = blocked_by(storage, account)?;

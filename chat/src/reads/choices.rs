@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The maximum number of mentions that are counted for an account, and for each of its rooms.
-const MENTIONS_COUNTED_MAX: usize = 1_000;
+pub(super) const MENTIONS_COUNTED_MAX: usize = 1_000;
 
 /// The budget of mentions of whole rooms that are counted across all of an account's rooms. Once it is spent, only a few are counted for
 /// each further room.
@@ -22,7 +22,7 @@ const MENTIONS_COUNTED_MIN: usize = 2;
 /// Returns the account's chats that have unread mentions or a level other than the usual default, sorted by name.
 pub(super) fn levels<S: Storage>(storage: &S, me: &Principal) -> Result<Vec<LevelSummary>, S::Error> {
     let mut shown = Vec::new();
-    let mut own = own_mentions(storage, me.id, MessageId(0))?;
+    let mut own = own_mentions(storage, me.id)?;
     let mut count = |name: Name, id: AccountId, ids: Vec<MessageId>| -> Result<(), S::Error> {
         let level = level_in(storage, me.id, &name, id)?;
         let usual = if name.is_room() { Level::Mentioned } else { Level::All };
@@ -78,22 +78,17 @@ pub(super) fn room_levels<S: Storage>(storage: &S, account: AccountId, name: &Na
     Ok((level_in(storage, account, name, id)?, default_of(storage, name, id)?))
 }
 
-/// Returns the messages after `after` that mention the account by name. They are keyed by their room, or by the account itself for direct
-/// messages.
-pub(super) fn own_mentions<S: Storage>(
-    storage: &S,
-    me: AccountId,
-    after: MessageId,
-) -> Result<BTreeMap<AccountId, Vec<MessageId>>, S::Error> {
+/// Returns the messages that mention the account by name. They are keyed by their room, or by the account itself for direct messages.
+fn own_mentions<S: Storage>(storage: &S, me: AccountId) -> Result<BTreeMap<AccountId, Vec<MessageId>>, S::Error> {
     let mut own = BTreeMap::<_, Vec<_>>::new();
-    for (id, to) in storage.mention_recipients(me, IdRange::after(after), MENTIONS_COUNTED_MAX)? {
+    for (id, to) in storage.mention_recipients(me, IdRange::after(MessageId(0)), MENTIONS_COUNTED_MAX)? {
         own.entry(to).or_default().push(id);
     }
     Ok(own)
 }
 
-/// Returns the unread messages of a room after `after` that mention the account, except those from accounts that it has blocked. `own` is
-/// the result of [`own_mentions`], and `left` is what remains of [`MENTIONS_OF_ROOMS_MAX`].
+/// Returns the unread messages of a room after `after` that mention the account, except those from accounts that it has blocked. `own` has
+/// those that name it, by room, and `left` is what remains of [`MENTIONS_OF_ROOMS_MAX`].
 pub(super) fn mentioned_in<S: Storage>(
     storage: &S,
     me: AccountId,

@@ -225,6 +225,30 @@ fn a_flood_neither_hides_another_sender_nor_postpones_its_own_push() {
 }
 
 #[test]
+fn a_flood_of_mentions_or_followed_replies_hides_none_in_another_room() {
+    for is_thread in [false, true] {
+        let mut leader = Leader::new();
+        leader.state.set_format(Feature::Followers.format());
+        leader.apply("ann#2|14|#noise");
+        leader.apply("bob#3|14|#noise");
+        let [help, noise] = ["#ops", "#noise"].map(|room| {
+            let root = leader.apply(&format!("ann#2|5|{room}|root"));
+            leader.apply(&format!("bob#3|26|{room}|{root}|me too"));
+            if is_thread { format!("26|{room}|{root}") } else { format!("&bob|5|{room}") }
+        });
+        leader.run(60);
+        leader.apply(&format!("cyd#4|{help}|help"));
+        for _ in 0..20 {
+            _ = leader.apply("cyd#4|5|#ops|other talk");
+        }
+        for _ in 0..1_100 {
+            _ = leader.apply(&format!("ann#2|{noise}|noise"));
+        }
+        assert_eq!(leader.run(5), ["2 #ops help 1", "2 #noise noise 1000"], "{is_thread}");
+    }
+}
+
+#[test]
 fn failures_are_repeated_with_the_newest_message_and_refusals_are_not() {
     let mut leader = Leader::new();
     leader.end = Some(PushEnd::Failed(None));
