@@ -434,7 +434,7 @@ impl Model {
         }
         let (principal, request) = command.split_once('|').expect("a principal");
         if principal.is_empty() && LEADER_ENTRIES.iter().any(|op| request.starts_with(op)) {
-            return Ok(self.leader_entry(entry, request));
+            return self.leader_entry(entry, request);
         }
         let (name, id) = principal.rsplit_once('#').expect("name#id");
         let id: u64 = id.parse().expect("a number");

@@ -264,16 +264,19 @@ impl Model {
 
     /// Stores the text of a repeated trigger if it has changed. Returns the word that the reply has for that.
     fn repeat_trigger(&mut self, entry: Applying, me: u64, id: u64, text: &str) -> &'static str {
-        let Incident { room, ref messages, .. } = self.paging.incidents[&id];
-        if messages.last().and_then(|last| self.current_room_text(*last)) == Some(text) {
+        if self.newest_text(id) == Some(text) {
             self.count("repeats_of_the_same_text");
             return "same";
         }
-        self.post_alert(entry, me, room, text);
+        self.post_alert(entry, me, self.paging.incidents[&id].room, text);
         self.incident_mut(id).messages.push(entry.id);
         self.originals.insert(entry.id, id);
         self.count("changed_texts");
         "changed"
+    }
+
+    fn newest_text(&self, incident: u64) -> Option<&str> {
+        self.current_room_text(*self.paging.incidents[&incident].messages.last()?)
     }
 
     /// Returns the unresolved incidents that an `acknowledge`, `escalate` or `resolve` matches.
@@ -432,7 +435,7 @@ impl Model {
     }
 
     /// Applies an entry of the leader's pager. It names the entry that started each timer, and counts only if that timer still runs.
-    pub(super) fn leader_entry(&mut self, entry: Applying, command: &str) -> Expected {
+    pub(super) fn leader_entry(&mut self, entry: Applying, command: &str) -> OrRefused<Expected> {
         let fields: Vec<&str> = command.split('|').collect();
         let room = number(fields[1]);
         let timers = || {
@@ -464,7 +467,7 @@ impl Model {
                 }
             }
             "listed" => {}
-            "cluster" => self.report_cluster(entry, room, number(fields[2]), fields[3], fields[4]),
+            "cluster" => self.report_cluster(entry, room, number(fields[2]), fields[3], fields[4])?,
             "withdraw" => self.withdraw(entry, room),
             "restart-timers" => self.restart_timers(entry, room),
             "ack-expired" => timers().for_each(|(id, since)| self.expire_acknowledgement(entry, id, since)),
@@ -478,24 +481,35 @@ impl Model {
                 timers().for_each(|step| self.log_step(entry, step, target, &report));
             }
         }
-        Expected::Noted
+        Ok(Expected::Noted)
     }
 
-    fn report_cluster(&mut self, entry: Applying, room: u64, version: u64, condition: &str, text: &str) {
+    fn report_cluster(
+        &mut self,
+        entry: Applying,
+        room: u64,
+        version: u64,
+        condition: &str,
+        text: &str,
+    ) -> OrRefused<()> {
         let dedup = if condition.ends_with("-space") { "low-space" } else { "lost-replica" };
         if self.paging.cluster_reports.get(&room).copied().unwrap_or_default() != version {
-            return;
+            return Ok(());
         }
         self.paging.cluster_reports.insert(room, entry.id);
         self.paging.rosters.entry(room).or_default();
         if condition == "reduced" {
-            return text.split('\u{2028}').for_each(|line| self.tell_room(entry, room, line.to_owned()));
+            text.split('\u{2028}').for_each(|line| self.tell_room(entry, room, line.to_owned()));
+            return Ok(());
         }
         let sender = self.pager_account(entry);
         match (condition, self.find_by_dedup(room, sender, dedup)) {
             ("restored" | "enough-space", open) => open.into_iter().for_each(|id| self.resolve(entry, sender, id)),
             (_, open) => {
                 match open {
+                    Some(id) if !self.paging.has_format_20 && self.newest_text(id) != Some(text) => {
+                        return Err("NO_SUCH_MESSAGE");
+                    }
                     Some(id) => _ = self.repeat_trigger(entry, sender, id, text),
                     None => {
                         let alert = Some((sender, dedup.to_owned()));
@@ -506,6 +520,7 @@ impl Model {
                 self.observe(entry, open.unwrap_or(entry.id), details.observation(Novelty::Ordinary, false));
             }
         }
+        Ok(())
     }
 
     fn expire_acknowledgement(&mut self, entry: Applying, id: u64, since: u64) {
