@@ -190,7 +190,8 @@ test('a new password leaves the tabs of this browser signed in, and signs out ot
   await box(page, 'Old password').fill(PASSWORD);
   await box(page, 'New password').fill('a new one');
   await button(page, 'Change').click();
-  await page.getByText('Other devices have to sign in again').waitFor();
+  // The cluster in memory lists no phones, which adds the advice.
+  await page.getByText('Other devices have to sign in again. If you have a phone').waitFor();
   await say(page, 'another plan');
   await line(tab, 'another plan').waitFor();
   assert.equal(await box(tab, 'Message').inputValue(), 'a draft');

@@ -10,6 +10,7 @@ import { PASSWORD_HINT, checkNewPassword } from './new-password.js';
 
 const NOTE =
   'This signs out your other devices. They get no notifications until you sign in on them again. A phone with ntfy or Pushover still rings, but gets no texts until you confirm it.';
+const CHANGED = 'Your password was changed. Other devices have to sign in again.';
 
 /** @param {Talk} talk */
 export function askForNewPassword(talk) {
@@ -26,8 +27,8 @@ export function askForNewPassword(talk) {
     if (problem && !dialog.open) talk.fail(problem);
     if (problem) return problem;
     dialog.close();
-    talk.showNotice('Your password was changed. Other devices have to sign in again.');
-    askAboutLostDevice(talk, password);
+    talk.showNotice(CHANGED);
+    askAboutLostDevice(talk, password, CHANGED);
     return '';
   });
 }

@@ -90,13 +90,16 @@ export function makePhoneCheck({ talk, onChange, onDone }, password, phones, lab
   return form;
 }
 
-/** Asks whether a device was lost, if the new password has left phones unconfirmed. @param {Talk} talk @param {string} password */
-export async function askAboutLostDevice(talk, password) {
+/**
+ * Asks whether a device was lost, if the new password has left phones unconfirmed.
+ * @param {Talk} talk @param {string} password @param {string} notice what the page says about the change, which any advice must not displace
+ */
+export async function askAboutLostDevice(talk, password, notice) {
   const { me } = talk;
   const { contacts, problem } = parseContacts(await askWithPassword(talk, password));
   const phones = [...contacts].filter(([, { state }]) => state === 'unconfirmed');
   if (talk.me !== me) return;
-  if (problem) talk.showNotice('Your password was changed. If you have a phone with ntfy or Pushover, confirm it under “Show devices”.');
+  if (problem) talk.showNotice(`${notice} If you have a phone with ntfy or Pushover, confirm it under “Show devices”.`);
   if (!phones.length) return;
   const onChange = () => talk.schedule.refresh();
   function onDone() {
