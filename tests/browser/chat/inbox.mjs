@@ -172,7 +172,9 @@ test('a message that begins with a mention runs in the direction of its words, a
   await button(page, 'Reply in thread').press('Enter');
   await box(page, 'Reply in thread').fill(`\`\`\`\n${'x'.repeat(50)}\n\`\`\``);
   await page.keyboard.press('Control+Enter');
-  assert.ok(await page.locator('#thread code.block').evaluate((code) => code.scrollWidth <= code.clientWidth), '50 characters fit');
+  // Until the reply is stored, its label takes some of the width.
+  const block = page.locator('#thread .line:not(.sending) code.block');
+  assert.ok(await block.evaluate((code) => code.clientWidth > 0 && code.scrollWidth <= code.clientWidth), '50 characters fit');
 });
 
 test('a video plays whatever its name, and a file that only claims to be one runs nothing', async (t) => {

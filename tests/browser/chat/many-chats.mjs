@@ -210,6 +210,8 @@ testBoth('a reload forgot a click on a link to a message', async (hand) => {
   const page = await hand.guest('ann', ['#ops']);
   bob('send|ann|look at this');
   await hand.open(page, 'bob');
+  // A chat that is still opening would stay at its first unread message, and not follow the new ones.
+  await page.locator('#log[aria-busy=false]').waitFor();
   bob(...many(100, (at) => `send|ann|line ${at}`));
   const { id } = fake.said[0];
   const address = `${fake.doors[0]}/#@bob/${id}`;
