@@ -108,8 +108,10 @@ test('an idle client draws nothing, although it goes on asking', async (context)
   const { page, traffic } = await enter('cyd');
   await chat(page, '#calm').click();
   await line(page, 'hello').waitFor();
+  // The chosen moment may have passed before the page hears of it.
+  const pause = async () => page.clock.pauseAt(await page.evaluate(() => Date.now() + 300));
+  await until('the clock is paused', async () => (await Promise.allSettled([pause()]))[0].status === 'fulfilled');
   // A new minute causes a draw.
-  await page.clock.pauseAt(await page.evaluate(() => Date.now() + 300));
   await page.clock.setSystemTime(await page.evaluate(() => new Date().setSeconds(60, 0)));
   /** Lets time pass in steps that no reply is late for. @param {number} seconds */
   async function pass(seconds) {

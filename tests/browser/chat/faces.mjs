@@ -123,8 +123,11 @@ test("a phone's screen of photos takes at most 300 KiB, and returning to it noth
   await button(eve, 'Send').click();
   await eve.getByRole('log').getByRole('img', { name: '5.jpg' }).waitFor();
   const [, id] = (await lines(1, `login|eve|${PASSWORD}`, 'history|#photos||1')).find((line) => line.startsWith('past|'))?.split('|') ?? [];
-  // The chat then opens at its end.
+  // Once the page knows that the chat is read, it opens it at its end.
+  const unread = fay.locator('nav button.unread[value="#photos"]');
+  await unread.waitFor({ state: 'attached' });
   await lines(2, `login|fay|${PASSWORD}`, `read|#photos|${id}`);
+  await unread.waitFor({ state: 'detached' });
 
   const sizes = watchDownloads(fay, /\/files\/\d/);
   async function showPhotos() {
