@@ -81,7 +81,8 @@ async fn print(
 pub async fn find(ctx: HandlerContext, principal: Principal, wanted: SearchQuery) -> HandlerResult {
     ctx.needs_login();
     let scope = scope(&ctx, &principal, &wanted).await?;
-    let mut before = scope.before;
+    // A later message could follow one in a room that the scope lacks.
+    let mut before = scope.before.min(scope.newest.next());
     let mut proposed = ctx.search(Search::Messages(scope.clone().into(), wanted.clone(), before)).await?;
     let SearchResult::Messages { searched_to, changes, .. } = proposed else {
         return Err(unexpected_answer(&proposed));
