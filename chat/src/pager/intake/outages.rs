@@ -281,7 +281,9 @@ impl KeyHistory {
         let is_repeat = self.trigger.is_some_and(|old| old.fingerprint == said.fingerprint);
         let ended_by = self.recovery.filter(|recovery| new.precedes(recovery, is_repeat));
         let is_ordered_by_times = ended_by.is_some_and(|recovery| new.compare_times(&recovery).is_some());
-        let is_awaited_trigger = self.lacks_trigger && said.time > self.trigger.and_then(|old| old.time);
+        let is_awaited_trigger = self.lacks_trigger
+            && said.time > self.trigger.and_then(|old| old.time)
+            && !(new.is_doubted_hook() && said.time < self.end_of_last_outage());
         let is_copy_of_firing = is_repeat && self.is_firing;
         let is_outdated = self.trigger.is_some_and(|old| new.precedes(&old, false));
         let has_had_incident = match (latest, ended_by) {
@@ -303,6 +305,12 @@ impl KeyHistory {
         self.record_trigger(said, latest == Latest::Open || matches!(decision, Decision::Copy(..)));
         self.is_firing = ended_by.is_none();
         decision
+    }
+
+    /// Returns the time of the recovery that followed the last trigger, if the newest recovery is another one.
+    fn end_of_last_outage(&self) -> Option<Millis> {
+        let [began, newest] = [self.trigger, self.recovery].map(|old| old.and_then(|old| old.time));
+        self.recoveries.iter().map(|old| old.time).filter(|time| began < *time && *time < newest).min()?
     }
 
     /// After a person's resolve, copies are ignored only while they can still be on their way.

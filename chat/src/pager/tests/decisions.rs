@@ -80,7 +80,10 @@ fn an_outage_that_is_over_is_recorded_only_if_it_has_had_no_incident() {
         ("fire 0 @10, ok 1 @20, fire 2 @15", "ignore"),
         ("fire 0 @10, ok 1 @20, ok 2 @20, fire 3 @15", "ignore"),
         ("fire 0 @10, ok 1 @20, ok 2 @40, fire 3 @10", "ignore"),
+        ("fire 0 @10, ok 1 @20, ok 2 @40, fire 3 @15", "ignore"),
         ("fire 0 @10, ok 1 @20, ok 2 @40, fire 3 @30", "record"),
+        ("ok 0 @5, fire 1 @10, ok 2 @20, ok 3 @40, fire 4 @15", "ignore"),
+        ("fire 0 @10, ok 1, ok 2 @40, fire 3 @30", "record"),
         // The times of a fast clock are compared as they are, for as long as it stays fast.
         ("fire 0 @900, ok 1 @910, fire 2 @905", "ignore"),
     ] {
@@ -164,6 +167,10 @@ fn an_unseen_trigger_counts_against_its_time_if_it_arrives_over_two_minutes_afte
         (Hook, "fire 0 @40, ok 1000 @50, fire 200000 @40 h2", "ignore"),
         (Hook, "ok 0 @20, fire 1 @40, ok 100000 @50, fire 130000 @10", "ignore"),
         (Hook, "fire 0 @40, ok 1000 @50, ok 130000 @20, fire 130001 @10", "ignore"),
+        // A recent recovery that is dated before the trigger cannot be its own.
+        (Hook, "fire 0 @40, ok 1000 @50, ok 130000 @5, fire 130001 @10", "fire"),
+        // Without a later recovery, nothing shows that the clock was set back.
+        (Hook, "fire 0 @40, resolve 1, fire 2 @10, fire 3 @40 h2", "fire"),
         // From then on, the new times count, and the copies of the old ones do nothing.
         (Hook, &format!("{set_back}, ok 122000 @50 h2"), "ignore"),
         (Hook, &format!("{set_back}, fire 122000 @40 h2 worse"), "ignore"),
