@@ -117,11 +117,14 @@ mod tests {
         release_set_aside(&released).expect("written");
         let packed = parent.path().join("set-aside-1-restore.tar");
         fs::write(&packed, "").expect("written");
+        let own = parent.path().join("log.db");
+        fs::write(&own, "").expect("written");
         let remaining_after = |time| {
             delete_earlier(parent.path(), ForgetRecord { index: 1, time }).expect("deleted");
             [&early, &equal, &released, &packed].map(|path| path.exists())
         };
         assert_eq!(remaining_after(Millis(100)), [false, true, false, true]);
         assert_eq!(remaining_after(Millis(u64::MAX)), [false; 4]);
+        assert!(own.exists());
     }
 }

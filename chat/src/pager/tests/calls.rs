@@ -67,6 +67,7 @@ fn only_rooms_that_take_callers_are_found() {
     let (found, next) = world.read(reads::FindCallable { after: AccountId(0) });
     assert_eq!((found.map(|room| room.name.to_string()), next), (Some("#ops".to_owned()), Some(ROOM)));
     assert_eq!(world.read(reads::FindCallable { after: ROOM }), (None, None));
+    assert!(world.state.read(reads::ReadCallable { room: Name::from_stored("#ops") }).is_ok());
     world.succeed("ann", "set|#ops|callers|members");
     assert_eq!(world.state.read(reads::ReadCallable { room: Name::from_stored("#ops") }), Err(ErrCode::NotAMember));
     for room in 0..200 {
@@ -152,4 +153,23 @@ fn a_call_to_a_full_room_has_its_own_incident() {
     }
     let id = world.call();
     assert_eq!(world.incident(id).sender, world.id_of("max"));
+}
+
+#[test]
+fn the_key_of_another_room_is_no_caller() {
+    let mut world = callable();
+    let password = PasswordFingerprint::of(None);
+    world.succeed("ann", "join|#own");
+    world.say(&format!("ann#1|53|#own|create|page|monitor|{password}|{:064}", 1));
+    world.succeed("monitor", "trigger|#own|||disk");
+    assert_eq!(world.request("monitor", CALL), "err|NOT_A_MEMBER");
+}
+
+#[test]
+fn the_answer_to_one_call_leaves_the_others_waiting() {
+    let mut world = callable();
+    for id in [world.call(), world.call()] {
+        world.succeed("bob", &format!("resolve|{id}"));
+        assert_eq!(world.news_for_caller(id), ["bob has resolved it."]);
+    }
 }

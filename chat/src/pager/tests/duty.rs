@@ -213,6 +213,9 @@ fn status_names_the_held_rooms_that_its_reader_can_see_and_counts_the_others() {
         world.request(name, &format!("maintenance|#r{room}|1h"));
     }
     assert_eq!(world.holds_in_status(&[])[10..], ["pages are held in at least 90 rooms that are not named here"]);
+    let listed = Vec::from_iter((0..12).map(|room| format!("#r{room}")));
+    let lines = world.holds_in_status(&Vec::from_iter(listed.iter().map(String::as_str)));
+    assert!(listed.iter().all(|room| lines.iter().any(|line| line.starts_with(&format!("{room} ")))), "{lines:?}");
 }
 
 #[test]

@@ -94,6 +94,12 @@ fn a_room_that_is_no_longer_listed_is_reported_until_it_is_retired() {
         let Ok(rooms) = readiness::read_all(&Story::after(Plain, steps).world.state, &[], time_of(99));
         assert_eq!(rooms.len(), reported, "{steps}");
     }
+    for (purpose, reported) in [("page", 1), ("post", 0)] {
+        let mut world = Story::after(Plain, "|listed|3, ann#1|20|#ops|rotation|").world;
+        world.say(&format!("ann#1|53|#ops|create|{purpose}|monitor|{}|{:064}", PasswordFingerprint::of(None), 1));
+        let Ok(rooms) = readiness::read_all(&world.state, &[], time_of(99));
+        assert_eq!(rooms.len(), reported, "{purpose}");
+    }
 }
 
 #[test]

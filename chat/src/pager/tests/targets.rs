@@ -239,3 +239,59 @@ fn only_the_own_rooms_that_use_paging_are_listed() {
     let rooms = world.read(reads::ListOwnPagingRooms { account: AccountId(1) });
     assert_eq!(Vec::from_iter(rooms.iter().map(Name::as_str)), ["#ops", "#jobs", "#listed"]);
 }
+
+#[test]
+fn only_a_change_that_can_alter_its_order_has_a_room_reviewed() {
+    let mut world = company();
+    world.say("|1|zoe");
+    world.succeed("ann", "set|#ops|then|1|#leads,max");
+    for (name, change) in [("zoe", "join|#ops"), ("bob", "set|#leads|topic|budgets"), ("zoe", "join|#leads")] {
+        world.succeed(name, change);
+        assert!(!world.has_reviewed_ops(), "{change}");
+    }
+    world.succeed("ann", "set|#ops|then|");
+    world.succeed("ann", "set|#ops|access|closed");
+    assert!(!world.has_reviewed_ops());
+}
+
+#[test]
+fn a_target_room_has_no_skip_for_an_override_that_is_over_or_when_all_its_people_are_members() {
+    for access in ["open", "closed"] {
+        let mut world = company();
+        for (name, line) in [
+            ("lea", "join|#ops"),
+            ("max", "join|#leads"),
+            ("bob", "set|#leads|callers|anyone"),
+            ("bob", &format!("set|#leads|access|{access}")),
+            ("ann", "set|#ops|then|1|#leads"),
+            ("bob", "override|#leads|max||1h"),
+        ] {
+            world.succeed(name, line);
+        }
+        assert_eq!(world.skips().len(), 1, "{access}");
+        world.wait(3_601);
+        assert_eq!(world.skips(), [""; 0], "{access}");
+    }
+}
+
+#[test]
+fn a_room_and_the_operator_are_warned_of_losing_a_target() {
+    let mut world = company();
+    world.succeed("ann", "set|#ops|then|2|max");
+    assert_eq!(world.notice(), "ann set who is paged after the first 2 people: max.");
+    for (name, is_target) in [("max", true), ("lea", false)] {
+        let principal = format!("{name}#{}", world.id_of(name));
+        world.succeed(name, "join|#ops");
+        let removal = PlannedRemoval::Deletion(Name::from_stored(name));
+        let found = world.read(reads::PredictPagingImpact { search: ImpactSearch { removal, after: AccountId(0) } });
+        assert_eq!(found.impacts.iter().any(|impact| impact.room == "#ops"), is_target, "{name}");
+
+        world.add_phone(&principal, 1);
+        world.say(&format!("{principal}|22|end|{:064}", 1));
+        let Ok(condition) = world.state.paging_condition(ROOM);
+        assert_eq!(condition.notice.lines.iter().any(|line| line.starts_with(name)), is_target, "{name}");
+        world.notice();
+        world.succeed(name, "leave|#ops");
+        assert_eq!(world.notice(), "", "the leader announces the skip");
+    }
+}

@@ -210,3 +210,14 @@ fn the_chat_with_the_pager_is_listed_and_read_but_takes_no_message() {
         assert_eq!(change.feature().map(Feature::format), Some(20), "{line}");
     }
 }
+
+#[test]
+fn only_the_pager_replies_to_its_messages_without_seeing_them() {
+    let mut world =
+        play("bob#2|5|#ops|x, cyd later|8|2000-01-01, dan join|#own, dan#4|5|#own|y, cyd join|#own, dan leave|#own");
+    assert!(tell(&mut world).is_some());
+    let reminder = world.index;
+    let Ok(Some(pager)) = world.state.first_account_named(&Name::pager()) else { panic!("it has written") };
+    let may_reply = |me, id| crate::requests::visible::replied_message(&world.state, me, MessageId(id)).is_ok();
+    assert_eq!([may_reply(pager, reminder), may_reply(pager, 8), may_reply(AccountId(4), 11)], [true, false, false]);
+}

@@ -71,6 +71,8 @@ fn a_private_room_is_taken_out_of_the_invitation_of_a_removed_member() {
     let line = "zoe was removed, so invitation 10, which they have used, no longer leads here.";
     assert_eq!(notice(&world, 2), (vec![line.to_owned()], true));
     play(&format!("{INVITED}, zoe leave|#ops, |50|10|yan|$pw, yan#13|5|#ops|x"));
+    let elsewhere = "bob set|#ops|access|closed, ann#1|48|invite|1d|9||SECRETS, cyd#3|49|9, bob leave|#ops|cyd";
+    assert_eq!(notice(&play(elsewhere), 2), (vec![], false));
     play(&format!("{INVITED}, bob set|#ops|access|open, bob leave|#ops|zoe, |50|10|yan|$pw, yan#14|5|#ops|x"));
 }
 
@@ -104,6 +106,8 @@ fn of_a_leavers_keys_only_those_for_calendars_stop() {
     ] {
         assert_eq!(working_keys(&play(&format!("{KEYS}, {steps}"))), [true; 3], "{steps}");
     }
+    let world = play(&format!("{KEYS}, bob set|#ops|access|closed, bob leave|#ops|cyd"));
+    assert_eq!(notice(&world, 2).0.len(), 3, "cyd has created none");
     // A new account of that name is somebody else.
     assert_eq!(working_keys(&play(&format!("{KEYS}, bob#2|4, |1|bob|$pw"))), [true, true, false]);
 }
@@ -118,6 +122,8 @@ fn the_report_names_only_the_rooms_that_its_reader_can_see() {
     resume(&mut world, "ann#1|48|invite|1d|9||SECRETS");
     assert_eq!(access(&world, "ann", None), Ok(vec!["access|invite|12|revoked|ann|".to_owned()]));
     assert_eq!(access(&world, "cyd", None), Ok(vec![]));
+    world.index += 24 * 60 * 60 * 1_000;
+    assert_eq!(access(&world, "ann", None), Ok(vec![]), "it has expired");
 }
 
 #[test]
@@ -127,6 +133,7 @@ fn an_invitation_from_before_format_20_is_reported_for_the_accounts_that_may_hav
     let mut world =
         play(&format!("{before}, format 20, ann#1|48|invite|1d|9||SECRETS, |50|12|uma|$pw, ann admin|suspend|zoe"));
     assert_eq!(access(&world, "zoe", Some(1)), Ok(vec!["access|invite|8|unknown|ann|#ops".to_owned()]));
+    resume(&mut world, "ann#1|48|invite|1d|9||SECRETS");
     assert_eq!(access(&world, "uma", Some(1)), Ok(vec!["access|invite|12|revoked|ann|".to_owned()]));
     resume(&mut world, "ann admin|revoke|8");
     assert_eq!(access(&world, "zoe", Some(1)), Ok(vec![]));

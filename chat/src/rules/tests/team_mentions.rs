@@ -2,7 +2,7 @@
 
 use super::script::{OPS, play, resume};
 use super::*;
-use crate::limits::{QUESTIONS_MAX, TEAM_MEMBERS_EXAMINED_MAX, TEAM_REACH_MAX};
+use crate::limits::{ON_CALL_MENTIONS_MAX, QUESTIONS_MAX, TEAM_MEMBERS_EXAMINED_MAX, TEAM_REACH_MAX};
 use crate::{ActivityRecord, ActivityRequest, Callers, Mentions, MessageExtras, OnCallMention, Text, reads};
 
 const BOB: AccountId = AccountId(2);
@@ -291,4 +291,55 @@ fn a_handoff_links_ten_questions_and_answered_ones_do_not_displace_them() {
     let later = [(); 10].map(|()| world.write("bob", "#ops", None, "@oncall"));
     let links = String::from_iter(open.iter().chain(&later[..8]).map(|id| format!("/#ops/{id}, ")));
     assert_eq!(world.hand_off_to(BOB), format!("Unanswered questions: {links}and 2 more."));
+}
+
+#[test]
+fn a_name_is_unmatched_once_and_only_if_its_person_cannot_read_the_message() {
+    let mut world = company("ann join|#sales, bob join|#sales");
+    for chat in ["#sales", "bob"] {
+        let id = world.write("ann", chat, None, "@ann @bob @dan @dan");
+        assert_eq!(world.unmatched("ann", id), "dan outside", "{chat}");
+    }
+}
+
+#[test]
+fn a_message_asks_for_few_people_on_call_and_for_each_once() {
+    let mut world = company("ann join|#sales");
+    world.add_members("a", 1, &["#r0", "#r1", "#r2", "#r3", "#r4", "#r5", "#r6", "#r7", "#r8", "#r9"]);
+    let names = String::from_iter((0..ON_CALL_MENTIONS_MAX).map(|room| format!("@oncall-r{room} @oncall-r{room} ")));
+    let id = world.write("ann", "#hq", None, &format!("{names} @oncall-ops"));
+    let expected =
+        Vec::from_iter((0..ON_CALL_MENTIONS_MAX).map(|room| format!("oncall_mention {id}|oncall-r{room}|cyd")));
+    assert_eq!(world.events_for("ann", id), expected);
+}
+
+#[test]
+fn each_person_on_call_is_matched_by_their_own_name() {
+    let mut world = company("ann join|#sales, bob join|#sales");
+    let text = Text::from_stored("@oncall-ops @oncall-hq");
+    let on_call = [("oncall-ops", OPS, CYD), ("oncall-hq", ALL_HANDS, BOB)]
+        .map(|(name, room, account)| OnCallMention { name: Name::from_stored(name), room, account });
+    let mentions = Mentions::of(text.as_str());
+    let context = MessageExtras { mentions, on_call: on_call.into_iter().collect(), ..MessageExtras::default() };
+    let (principal, to) = (world.principal("ann"), Name::from_stored("#sales"));
+    world.say(&Command::Send { principal, key: None, to, text, context }.to_string());
+    assert_eq!(world.unmatched("ann", world.index), "oncall-ops outside");
+}
+
+#[test]
+fn a_question_that_was_asked_in_private_is_not_linked_after_its_room_has_become_public() {
+    let mut world = shift();
+    resume(&mut world, "ann set|#hq|access|closed");
+    world.write("ann", "#hq", None, "@oncall-ops");
+    resume(&mut world, "ann set|#hq|access|open");
+    assert_eq!(world.hand_off_to(BOB), "");
+}
+
+#[test]
+fn a_room_remembers_a_bounded_number_of_questions() {
+    let mut world = shift();
+    for _ in 0..QUESTIONS_MAX + 5 {
+        world.write("bob", "#ops", None, "@oncall");
+    }
+    assert!(world.hand_off_to(BOB).ends_with(&format!("and {} more.", QUESTIONS_MAX - 10)));
 }

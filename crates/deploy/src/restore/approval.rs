@@ -248,6 +248,7 @@ mod tests {
     struct Fake {
         before: Inventory,
         after: Inventory,
+        is_restored: bool,
         steps: RefCell<Vec<&'static str>>,
     }
 
@@ -261,6 +262,9 @@ mod tests {
         }
 
         fn examine(&self, _: usize, _: &Candidate) -> Result<Holding, Failure> {
+            if self.is_restored {
+                return Ok(Holding::Restored);
+            }
             let is_stopped = self.steps.borrow().contains(&"stop");
             Ok(Holding::Data(if is_stopped { &self.after } else { &self.before }.clone()))
         }
@@ -276,7 +280,7 @@ mod tests {
         }
     }
 
-    /// Returns the decision or the refusal, and the steps that were taken.
+    /// Returns the decision or the refusal, and the steps that were taken. The option `restored` stands for an interrupted run.
     fn approve(cluster: &str, [before, after]: [Inventory; 2], options: &str) -> (Result<Next, String>, String) {
         let request = Request {
             backup: &Candidate { cluster: cluster.to_owned(), ..Candidate::default() },
@@ -285,7 +289,7 @@ mod tests {
             ignores_newer: options.contains("--ignore-newer"),
             is_dry_run: options.contains("--dry-run"),
         };
-        let site = Fake { before, after, steps: RefCell::default() };
+        let site = Fake { before, after, is_restored: options.contains("restored"), steps: RefCell::default() };
         let next = request.approve(&site).map(|(next, _)| next).map_err(|failure| failure.to_string());
         (next, site.steps.take().join(" "))
     }
@@ -314,6 +318,38 @@ mod tests {
         assert_eq!(approve("ours", [erased(), erased()], "--ignore-newer"), replaced);
         assert_eq!(approve("ours", [unchanged(), unchanged()], ""), replaced);
         assert_eq!(approve("ours", [unchanged(), erased()], "--dry-run"), (Ok(Next::End), String::new()));
+    }
+
+    #[test]
+    fn a_refusal_says_if_messages_would_be_lost() {
+        let edited = || later(|replica| replica.messages[0].text = 8);
+        let (next, _) = approve("ours", [edited(), edited()], "");
+        assert!(next.is_err_and(|why| why.contains("host1 has messages that are newer than the backup\n")));
+    }
+
+    #[test]
+    fn an_interrupted_restore_is_only_started_and_only_for_the_same_backup() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let backup = Candidate::default();
+        std::fs::write(dir.path().join(UNFINISHED_FILE), "another backup").expect("it is written");
+        assert!(matches!(Holding::of(dir.path(), &backup), Holding::Nothing));
+        std::fs::write(dir.path().join(UNFINISHED_FILE), backup.identity()).expect("it is written");
+        assert!(matches!(Holding::of(dir.path(), &backup), Holding::Restored));
+        for (options, next) in [("restored", Next::Start), ("restored --dry-run", Next::End)] {
+            assert_eq!(approve("ours", [erased(), erased()], options), (Ok(next), String::new()));
+        }
+    }
+
+    #[test]
+    fn the_report_names_what_is_undone_and_where_the_old_data_is() {
+        let text = |replica: Inventory, set_aside: &[String]| {
+            let losses = Losses::between(&replica, &backup(), None);
+            Report { restored: String::new(), end: backup().end, losses }.text(set_aside)
+        };
+        let with_losses = text(erased(), &["old".to_owned()]);
+        assert!(with_losses.contains("`forget`, in old\n") && with_losses.contains("erased messages: 2 (ann)"));
+        let without = text(unchanged(), &[]);
+        assert!(!without.contains("the old data") && without.contains("since then are undone"));
     }
 
     #[test]

@@ -210,6 +210,12 @@ pub(super) mod tests {
     }
 
     #[test]
+    fn a_suspension_that_the_backup_has_is_not_undone() {
+        let suspended = later(|it| ann(it).is_suspended = true);
+        assert!(Losses::between(&suspended, &suspended, None).is_empty());
+    }
+
+    #[test]
     fn a_message_that_has_expired_was_not_erased() {
         let replica = later(|it| it.messages.clear());
         let losses = Losses::between(&replica, &backup(), Some(Duration::from_millis(8 * DAY)));

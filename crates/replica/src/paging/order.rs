@@ -192,6 +192,13 @@ mod tests {
     }
 
     #[test]
+    fn the_people_of_a_target_are_on_duty_only_if_they_are_members() {
+        let mut schedule = team();
+        schedule.available.remove(&AccountId(4));
+        assert_eq!(Order::new(&schedule).on_duty_soon(time("2027-01-05")), [1, 2, 3, 5, 6].map(AccountId).into());
+    }
+
+    #[test]
     fn targets_do_not_keep_everybody_from_being_paged() {
         assert_eq!(order_after(|team| team.paging.rotation.clear()), [0; 0]);
         let with_absent_guest = |team: &mut Schedule| {

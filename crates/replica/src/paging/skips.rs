@@ -38,3 +38,26 @@ pub(crate) fn describe(schedule: &Schedule, skips: &[Skip]) -> Vec<(String, &'st
 fn name_of(schedule: &Schedule, target: AccountId) -> &str {
     Some(name_in(schedule, target)).filter(|name| !name.is_empty()).unwrap_or("a target")
 }
+
+#[cfg(test)]
+mod tests {
+    use chat::Name;
+
+    use super::*;
+
+    #[test]
+    fn only_a_room_that_has_outsiders_is_skipped_at_times() {
+        let names = [(1, "max"), (2, "#leads")].map(|(id, name)| (AccountId(id), Name::from_stored(name)));
+        let schedule = Schedule { names: names.into(), ..Schedule::default() };
+        for (target, person, cause, expected) in [
+            (1, Some(1), SkipCause::NoMember, "max is skipped in the on-call order, because they are no member"),
+            (2, Some(1), SkipCause::NoMember, "#leads can be skipped in the on-call order, because it has people"),
+            (2, None, SkipCause::Empty, "#leads is skipped in the on-call order, because nobody"),
+            (3, None, SkipCause::Gone, "a target is skipped"),
+        ] {
+            let skip = Skip { target: AccountId(target), person: person.map(AccountId), cause };
+            let described = describe(&schedule, &[skip]);
+            assert!(described[0].0.starts_with(expected), "{described:?}");
+        }
+    }
+}

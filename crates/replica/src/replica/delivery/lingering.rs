@@ -62,3 +62,43 @@ fn send(cx: &mut Context, peer: ReplicaId, line: LingeringLine) {
         cx.send_to_peer(peer, PeerLine::Lingering(line));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use chat::{FLOOR_FORMAT, NEWEST_FORMAT, TicketId};
+
+    use super::*;
+    use crate::machine::Formats;
+    use crate::replica::testkit::voter;
+
+    /// Each of the replicas 1 to 3 has a connection of the accounts 7 and 8. A ticket's id has the account and the replica as its digits.
+    fn logins() -> LingeringLogins {
+        let mut logins = LingeringLogins::default();
+        for (account, at) in [7, 8].into_iter().flat_map(|account| [1, 2, 3].map(|at| (account, at))) {
+            let ticket = FormerTicket { id: TicketId(10 * account + u64::from(at)), label: None };
+            logins.record(ReplicaId(at), LingeringLine::Began { account: AccountId(account), session: 1, ticket });
+        }
+        logins
+    }
+
+    #[test]
+    fn an_account_sees_only_its_own_connections_at_the_replicas_that_are_linked() {
+        let mut logins = logins();
+        logins.on_link_down(ReplicaId(2));
+        let listed = logins.list(AccountId(7), (ReplicaId(3), SessionId(1)));
+        assert_eq!(
+            Vec::from_iter(listed.iter().map(|(ticket, is_own)| (ticket.id.0, *is_own))),
+            [(71, false), (73, true)]
+        );
+    }
+
+    #[test]
+    fn a_new_link_is_told_of_the_local_connections_if_its_release_reads_that() {
+        for (reads, told) in [(NEWEST_FORMAT, 2), (FLOOR_FORMAT, 0)] {
+            let mut cx = voter(3, Formats::RELEASED).0.cx;
+            cx.formats.link_up(ReplicaId(2), Format(reads));
+            logins().on_link_up(&mut cx, ReplicaId(2));
+            assert_eq!(cx.to_peers.get(&ReplicaId(2)).map_or(0, Vec::len), told);
+        }
+    }
+}

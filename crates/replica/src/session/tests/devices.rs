@@ -60,6 +60,13 @@ fn removing_another_device_needs_the_password() {
 }
 
 #[test]
+fn removing_the_calendar_needs_no_password() {
+    let (mut world, _) = bob();
+    assert!(world.say(0, "schedule|key").starts_with("ok|"));
+    assert_eq!(world.say(1, "device|remove|calendar"), "ok|device|remove|calendar\n");
+}
+
+#[test]
 fn mistakes_are_refused_without_quoting_a_ticket() {
     let (mut world, _) = bob();
     for (request, refusal) in [

@@ -1,5 +1,6 @@
 //! Conversations with connections that have no sockets and no clocks.
 
+mod callers;
 mod company;
 mod core;
 mod devices;

@@ -86,6 +86,37 @@ fn an_answer_that_has_waited_reads_its_incidents_again_and_keeps_its_key() {
 }
 
 #[test]
+fn each_further_request_of_an_answer_that_has_waited_reads_its_incidents_first() {
+    let mut alice = TestUser::logged_in();
+    let ids = Vec::from_iter((1..=101).map(|id: u64| id.to_string()));
+    alice.types(&format!("/resolve {}\r", ids.join(" ")));
+    let final_line = FinalLine::new(chat::Reply::retry(chat::RetryCode::Unknown, "lost"));
+    alice.receives(&Event::Reply(Reply { data: Vec::new(), key: None, final_line }));
+    alice.answers(&format!("incidents|{}|cards", ids[..100].join(",")), &[], "incidents|0");
+    assert_eq!(alice.types(""), [format!("resolve|{}", ids[..100].join(","))]);
+    alice.is_answered(OkLine::Later("resolve|100"));
+    assert_eq!(alice.types(""), ["incidents|101|cards"]);
+}
+
+#[test]
+fn only_a_resolve_of_a_whole_room_covers_its_acknowledged_incidents() {
+    for (command, sent) in [("/resolve all\r", "resolve|1,2"), ("/ack all\r", "acknowledge|2")] {
+        let mut alice = with_two_warnings();
+        alice.types(command);
+        let list = [
+            "incident|1|#ops|acknowledged|bob|full",
+            "incident_details|1||||",
+            "incident_severity|1|warning|2",
+            "incident|2|#ops|triggered||full",
+            "incident_details|2||||",
+            "incident_severity|2|warning|2",
+        ];
+        alice.receives_reply(&list, OkLine::Later("incidents|2"));
+        assert_eq!(alice.types(""), [sent]);
+    }
+}
+
+#[test]
 fn an_unknown_severity_is_no_worse_only_than_itself_and_critical() {
     use crate::client::oncall::may_be_worse;
     for (before, now) in
