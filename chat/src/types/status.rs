@@ -41,7 +41,7 @@ impl StatusText {
     pub fn new(typed: &str) -> Result<Option<Self>, Refusal> {
         let text = normalize(typed);
         if text.len() > STATUS_BYTES_MAX {
-            return Err(Refusal::new(ErrCode::TooLong, format!("a status has at most {STATUS_BYTES_MAX} bytes")));
+            return Err(Refusal::new(ErrCode::BadText, format!("a status has at most {STATUS_BYTES_MAX} bytes")));
         }
         if has_control(&text) {
             return Err(Refusal::new(ErrCode::BadText, "a status cannot contain control characters"));
@@ -98,7 +98,7 @@ mod tests {
     fn a_long_text_or_a_control_character_is_refused() {
         let code = |typed: &str| StatusText::new(typed).err().map(|refusal| refusal.code);
         assert_eq!(code(&"x".repeat(STATUS_BYTES_MAX)), None);
-        assert_eq!(code(&"x".repeat(STATUS_BYTES_MAX + 1)), Some(ErrCode::TooLong));
+        assert_eq!(code(&"x".repeat(STATUS_BYTES_MAX + 1)), Some(ErrCode::BadText));
         assert_eq!(code("a\u{1b}[2J"), Some(ErrCode::BadText));
     }
 }
