@@ -16,8 +16,7 @@ missing() {
   printf 'fuzz|missing|%s\n' "$1" >&2
   exit 2
 }
-cargo +nightly --version >/dev/null 2>&1 || missing 'a nightly toolchain: rustup toolchain install nightly'
-cargo +nightly fuzz --version >/dev/null 2>&1 || missing 'cargo-fuzz: cargo install cargo-fuzz --locked'
+cargo fuzz --version >/dev/null 2>&1 || missing 'cargo-fuzz: cargo install cargo-fuzz --locked'
 
 # The versions that the program is built with.
 cp Cargo.lock fuzz/
@@ -28,7 +27,7 @@ failed=0
 for target in client_line peer_line log_row config server_line irc_line export webhook; do
   mkdir -p "fuzz/found/$target"
   # The server replaces malloc with mimalloc, and AddressSanitizer then crashes before the first input.
-  if cargo +nightly fuzz run --sanitizer none "$target" "fuzz/found/$target" "fuzz/corpus/$target" -- \
+  if cargo fuzz run --sanitizer none "$target" "fuzz/found/$target" "fuzz/corpus/$target" -- \
     -max_total_time="$seconds" -rss_limit_mb=1024 -timeout=10 -print_final_stats=1; then
     printf 'fuzz|%s|pass\n' "$target"
   else

@@ -18,7 +18,7 @@ mutants        all deliberate bugs
 seeds          10,000 fresh seeds of the simulator
 on-call-seeds  10,000 fresh seeds with on-call paging
 properties     the property tests, with fresh cases
-fuzz           five minutes for each parser; needs a nightly toolchain and cargo-fuzz
+fuzz           five minutes for each parser; needs cargo-fuzz
 drills         all fault drills
 pager-soak     two soaks of the pager, with a real Prometheus, Alertmanager and ntfy
 aged           every operation on a cluster that is years old and busy, at two sizes

@@ -42,7 +42,7 @@ jobs:
         with:
           cache-key: ${{ matrix.part }}
       - if: matrix.part == 'fuzz'
-        run: rustup toolchain install nightly --profile minimal && cargo install --locked cargo-fuzz
+        run: cargo install --locked cargo-fuzz
       - run: scripts/release_checks.sh --again ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v4

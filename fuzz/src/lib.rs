@@ -1,6 +1,6 @@
 //! The bodies of the fuzz targets. Each takes any bytes, and panics if an invariant is broken.
 //!
-//! The bodies need no fuzzer. `fuzz_targets/` gives them libFuzzer's inputs, on nightly Rust. `tests/program/fuzz_corpus.rs` gives
+//! The bodies need no fuzzer. `fuzz_targets/` gives them libFuzzer's inputs. `tests/program/fuzz_corpus.rs` gives
 //! them the inputs under `corpus/` in every `cargo test`, so that the bodies keep compiling and fixed bugs stay fixed.
 //!
 //! The bodies do not check time and memory. The fuzzer's own limits (`scripts/fuzz.sh`) do that.
