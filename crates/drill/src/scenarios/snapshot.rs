@@ -15,7 +15,9 @@ const KILLS: usize = 20;
 /// The number of kills after which the replica's disk is emptied again, because the transfer may have completed by then.
 const KILLS_A_DISK: usize = 4;
 /// The time limit for an undisturbed transfer of a snapshot.
-const FILLED_WAIT: Duration = Duration::from_secs(60);
+const FILLED_WAIT: Duration = Duration::from_secs(5);
+/// How often that transfer is attempted. A busy machine compacts the log late, and until then fills the replica from the log.
+const FILLS_MAX: usize = 6;
 /// The log message of a replica that has installed a snapshot.
 const INSTALLED: &str = "the state is a copy of another replica's";
 
@@ -23,14 +25,7 @@ const INSTALLED: &str = "the state is a copy of another replica's";
 pub fn snapshot_kill(stage: &mut DrillRun) -> Result<(), DrillError> {
     let mut random = fastrand::Rng::with_seed(stage.options.seed);
     let victim = stage.choose_victim()?;
-    stage.await_acks(WRITTEN)?;
-    stage.wipe(victim)?;
-    let began = Instant::now();
-    stage.heal(&format!("start {victim} blank")).spawn(victim)?;
-    let installed = wait_until("a snapshot is installed", FILLED_WAIT, || (installed(stage, victim) > 0).then_some(()));
-    stage.check(installed.is_ok(), &format!("replica {victim} started empty, and got no snapshot"));
-    let usual = began.elapsed();
-    stage.recover()?;
+    let usual = time_transfer(stage, victim)?;
     for kill in 0..KILLS {
         stage.kill(&[victim])?;
         if kill % KILLS_A_DISK == 0 {
@@ -45,6 +40,24 @@ pub fn snapshot_kill(stage: &mut DrillRun) -> Result<(), DrillError> {
     stage.add_fact("seed", stage.options.seed);
     stage.route(&[victim]);
     stage.await_acks(BETWEEN)
+}
+
+/// Empties a replica, and returns how long it takes to install a snapshot.
+fn time_transfer(stage: &mut DrillRun, id: u16) -> Result<Duration, DrillError> {
+    let mut fills = 0;
+    loop {
+        stage.await_acks(WRITTEN)?;
+        stage.wipe(id)?;
+        let began = Instant::now();
+        stage.heal(&format!("start {id} blank")).spawn(id)?;
+        let is_installed = || (installed(stage, id) > 0).then(|| began.elapsed());
+        let took = wait_until("an empty replica installs a snapshot", FILLED_WAIT, is_installed);
+        stage.recover()?;
+        fills += 1;
+        if took.is_ok() || fills == FILLS_MAX {
+            return took;
+        }
+    }
 }
 
 /// Returns how many snapshots a replica has installed, according to its log file.
