@@ -2,7 +2,7 @@
 //!
 //! A step is `fire` or `ok`, the millisecond of its arrival, and details: `@20` for the sender's time in seconds, `h2` for the host, `v2`
 //! for another text, `late`, `abandoned`, `keyed`, `numbered` and `worse`. Rarer ones are `a2` for other alerts, `f7` for a fingerprint,
-//! `~500` for the latest millisecond at which it can have arrived, and `>200` for that of its entry.
+//! `~500` for the latest millisecond at which it can have arrived, `>200` for that of its entry, and `old` for the rules of format 19.
 //! The steps `open` and `resolve` are not the sender's.
 
 use super::*;
@@ -35,7 +35,7 @@ fn notification(sender: SenderKind, step: &str) -> Notification {
         has_expired: false,
         is_numbered: words.contains(&"numbered"),
         is_worse: words.contains(&"worse"),
-        counts_if_unseen: true,
+        counts_if_unseen: !words.contains(&"old"),
         logged: time_after(">"),
     }
 }
@@ -81,6 +81,7 @@ fn an_outage_that_is_over_is_recorded_only_if_it_has_had_no_incident() {
         ("fire 0 @10, ok 1 @20, ok 2 @20, fire 3 @15", "ignore"),
         ("fire 0 @10, ok 1 @20, ok 2 @40, fire 3 @10", "ignore"),
         ("fire 0 @10, ok 1 @20, ok 2 @40, fire 3 @15", "ignore"),
+        ("fire 0 @10 old, ok 1 @20 old, ok 2 @40 old, fire 3 @15 old", "record"),
         ("fire 0 @10, ok 1 @20, ok 2 @40, fire 3 @30", "record"),
         ("ok 0 @5, fire 1 @10, ok 2 @20, ok 3 @40, fire 4 @15", "ignore"),
         ("fire 0 @10, ok 1, ok 2 @40, fire 3 @30", "record"),

@@ -97,3 +97,16 @@ fn a_long_thread_is_counted_up_to_the_limit_and_read_to_its_end() {
     assert_eq!(count(&world, BOB, &[6]), [(6, THREAD_WALK_MAX as u64)]);
     assert_eq!(read(&world, BOB, 6, NEWEST, 1), Some((6, vec![world.index], Some(world.index))));
 }
+
+#[test]
+fn the_details_of_a_thread_name_no_reply_that_the_reader_has_erased() {
+    let mut world = super::script::play("ann#1|5|bob|root, bob#2|26|ann|8|mine, ann#1|26|bob|8|hers, bob#2|8|10");
+    super::script::resume(&mut world, "bob#2|5|#ops|root, cyd#3|26|#ops|12|x, cyd unfollow|12");
+    let details = |account, root| {
+        let query = reads::CountReplies { account: AccountId(account), ids: vec![MessageId(root)], with_details: true };
+        let details = world.state.read(query).expect("it is allowed").0.remove(0).details.expect("they were asked for");
+        (Vec::from_iter(details.names.iter().map(Name::to_string)).join(" "), details.is_following)
+    };
+    assert_eq!([details(ANN, 8), details(BOB, 8)], [("ann bob".to_owned(), false), ("bob".to_owned(), false)]);
+    assert_eq!([details(BOB, 12).1, details(3, 12).1], [true, false]);
+}

@@ -211,8 +211,9 @@ pub(super) mod tests {
 
     #[test]
     fn a_suspension_that_the_backup_has_is_not_undone() {
-        let suspended = later(|it| ann(it).is_suspended = true);
-        assert!(Losses::between(&suspended, &suspended, None).is_empty());
+        let mut saved = backup();
+        ann(&mut saved).is_suspended = true;
+        assert!(Losses::between(&later(|it| ann(it).is_suspended = true), &saved, None).is_empty());
     }
 
     #[test]
