@@ -67,7 +67,8 @@ fn a_team_creates_joins_uses_and_leaves_a_room() {
     bob.type_in("/quit\r");
     assert_eq!(bob.end(), 0);
     alice.type_in("see you there\r");
-    alice.expect("see you there");
+    // The text alone would match the echo of the keys.
+    alice.expect("alice: see you there");
     let mut bob = client_at(&cluster, 3, "bob");
     bob.expect("unread: #ops 1");
     bob.type_in("/to #ops\r");
