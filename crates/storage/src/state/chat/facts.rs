@@ -315,6 +315,10 @@ impl StateStore {
     /// Returns the messages to which a file is attached, each with the file name that it uses. Those that only wait for their purge are
     /// left out.
     pub(crate) fn messages_with(&self, hash: FileHash) -> Result<Vec<(Message, FileName)>, StorageError> {
+        // The state of a stopped replica can be of an older format than the file's message in its log.
+        if !self.has_feature(Feature::Files) {
+            return Ok(Vec::new());
+        }
         let which = "INDEXED BY files WHERE kind = 5 AND word > ?1 AND word < ?1 || '!'";
         let mut found = Vec::new();
         for (id, fact) in
