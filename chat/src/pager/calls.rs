@@ -159,8 +159,7 @@ fn report_unreached<S: Storage>(
 }
 
 fn waiting_calls<S: Storage>(storage: &S, room: AccountId) -> Result<Vec<Call>, S::Error> {
-    let row = if storage.has_feature(Feature::Callers) { storage.row::<WaitingCalls>(room, &())? } else { None };
-    Ok(row.unwrap_or_default().0)
+    Ok(storage.row::<WaitingCalls>(room, &())?.unwrap_or_default().0)
 }
 
 impl Call {

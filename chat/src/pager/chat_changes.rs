@@ -40,8 +40,7 @@ pub fn before_room_change<S: Storage>(
     after: Option<&Room>,
 ) -> Result<(), S::Error> {
     let access = |room: &Room| (room.members > 0).then_some((room.owner, room.open));
-    if storage.has_feature(Feature::Targets) && storage.room(room)?.as_ref().and_then(access) != after.and_then(access)
-    {
+    if storage.room(room)?.as_ref().and_then(access) != after.and_then(access) {
         entry.review_access(storage, room)?;
     }
     Ok(())

@@ -10,6 +10,7 @@ const NAMED_ROOMS_MAX: usize = 10;
 /// The rooms whose pages are held, and the listed ones that have paging hours.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HeldRooms {
+    /// The listed ones come first.
     rooms: Vec<HeldRoom>,
     /// Whether there may be more.
     is_cut_short: bool,
@@ -59,7 +60,7 @@ impl HeldRooms {
         let mut lines = Vec::new();
         let (mut unlisted, mut held, mut with_hours) = (0, 0, 0);
         for room in &self.rooms {
-            if can_see(&room.name, room.is_open) && (room.is_listed || unlisted < NAMED_ROOMS_MAX) {
+            if can_see(&room.name, room.is_open) && unlisted < NAMED_ROOMS_MAX {
                 unlisted += usize::from(!room.is_listed);
                 lines.extend_from_slice(&room.lines);
             } else if room.is_held {

@@ -12,7 +12,7 @@ pub(crate) struct TimelineDetails {
     /// The acknowledgements that had a duration of their own, with their ends.
     snoozes: Vec<(u64, Millis)>,
     hand_overs: Vec<(u64, HandOver)>,
-    /// When it was let through before its first page, although its room stayed held.
+    /// When a hold let it through before its first page. Its room may have stayed held.
     pub released: Option<Millis>,
 }
 

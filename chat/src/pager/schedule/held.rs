@@ -96,11 +96,12 @@ pub(crate) fn release<S: Storage>(
 ) -> Result<(), S::Error> {
     incident.is_escalation_pending = false;
     entry.restart_paging(storage, &mut incident)?;
-    if incident.last_paged.is_none() && storage.duty(incident.room)?.hold.is_some() {
-        TimelineDetails::update(storage, incident.id, entry.index, |details| details.released = Some(entry.time))?;
+    if incident.last_paged.is_some() {
+        return Ok(());
     }
+    TimelineDetails::update(storage, incident.id, entry.index, |details| details.released = Some(entry.time))?;
     // The turn of a flapping alert would have run out during the hold.
-    if incident.last_paged.is_none() && records::of(storage, &incident)?.flapping.turn.is_some() {
+    if records::of(storage, &incident)?.flapping.turn.is_some() {
         records::update(storage, &incident, |record| record.flapping.turn = None)?;
     }
     Ok(())
