@@ -14,4 +14,6 @@ pub mod restore;
 pub mod setup;
 pub mod status;
 mod tasks;
+#[cfg(test)]
+mod testkit;
 pub mod upgrade;

@@ -521,4 +521,23 @@ mod tests {
         assert!(matches!(check_backup(&folder), Err(StorageError::BadBackup(_))));
         assert!(matches!(check_backup(to.path()), Err(StorageError::NoBackup(_))));
     }
+
+    #[test]
+    fn a_backup_that_could_fill_the_disk_is_refused() {
+        let [data, to] = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
+        drop(filled(data.path()));
+        require_backup_space(data.path(), to.path()).expect("it is small");
+        let log = File::options().write(true).open(data.path().join(log::FILE)).expect("it exists");
+        let free = space_for(to.path(), 0).expect("it is measured").free;
+        log.set_len(free).expect("the file system has sparse files");
+        assert!(matches!(require_backup_space(data.path(), to.path()), Err(StorageError::NoRoomForBackup { .. })));
+    }
+
+    #[test]
+    fn a_state_from_before_files_has_no_message_for_a_missing_one() {
+        let data = tempfile::tempdir().expect("a folder");
+        drop(filled(data.path()));
+        let hash = FileHash([1; 32]);
+        assert_eq!(messages_with_files(data.path(), &[hash]).expect("it reads"), [(hash, Vec::new())]);
+    }
 }

@@ -183,4 +183,20 @@ mod tests {
         prune(folder.path(), names[2], NonZeroUsize::MIN, |old| old.ends_with(names[0])).expect("the folder is ours");
         assert_eq!(names.map(|name| folder.path().join(name).exists()), [true, false, true]);
     }
+
+    #[test]
+    fn a_cluster_is_not_known_before_its_first_leader() {
+        use plainsong_consensus::{Batch, Body, Entry, Format, Founding, Mode, ReplicaId};
+
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let mut opened = crate::open(dir.path(), ReplicaId(1), "choir").expect("a new folder");
+        let members = vec![opened.recovered.me];
+        let record = Founding { cluster: ClusterId(1), mode: Mode::Quorum, members, format: Format(0) };
+        let known = [(1, Body::Founding(record)), (2, Body::Noop)].map(|(index, body)| {
+            let append = vec![Entry { index: Index(index), term: Term(index - 1), time: index - 1, body }];
+            opened.log.write(&[Batch { append, ..Batch::default() }]).expect("written");
+            of_other_clusters(&[dir.path().join("backup")], dir.path())
+        });
+        assert_eq!(known, [None, Some(Vec::new())]);
+    }
 }

@@ -139,6 +139,25 @@ fn each_change_that_a_backup_lacks_is_named_and_what_the_cluster_writes_by_itsel
 }
 
 #[test]
+fn a_backup_and_its_restore_warn_only_of_what_is_wrong() {
+    let _turn = together();
+    let mut cluster = start(1, "");
+    Person::new(&cluster, 1, "ann").sends("ann", "hello");
+    let [running, stopped] = ["running", "stopped"].map(|name| cluster.dir().join(name).display().to_string());
+    let mut said = says(&cluster, 0, &["backup", "--to", &running]);
+    let repeated = says(&cluster, 74, &["backup", "--to", &running]);
+    assert!(!repeated.contains("taking a backup"), "{repeated}");
+    stop(&mut cluster);
+    assert!(says(&cluster, 0, &["backup", "--to", &stopped]).contains("this replica is not serving"));
+    said += &restore(&cluster, 0, &running, 1, &["--dry-run"]);
+    cluster.empty(1).expect("it had data");
+    said += &says(&cluster, 0, &["restore", "--from", &running, "-i", "1"]);
+    for warning in ["not serving", "missing or damaged", "undoes", "ANOTHER CLUSTER"] {
+        assert!(!said.contains(warning), "{said}");
+    }
+}
+
+#[test]
 fn the_later_backup_of_a_trial_does_not_replace_production() {
     let _turn = together();
     let mut production = start(1, "");
@@ -185,6 +204,8 @@ fn a_damaged_file_is_reported_before_any_change_and_the_rest_is_restored() {
         assert!(said.contains("restored 1 account and 2 messages") && said.contains("next: start"), "{said}");
     }
     assert_eq!(files_with(&cluster.data_dir(1).join("files"), "bytes of zz").len(), 1);
+    let again = says(&cluster, 0, &["backup", "--to", &format!("{backup}-2")]);
+    assert!(again.contains("but not these files"), "{again}");
 }
 
 /// Checks that no replica shows the messages from `abandoned` on, and that the logs are sound and are still compacted.

@@ -109,16 +109,11 @@ fn take_in(folder: &Path, source: &Source<'_>) -> Result<PathBuf, Failure> {
 
 #[cfg(test)]
 mod tests {
-    use plainsong_consensus::{Batch, Body, ClusterId, Entry, Format, Founding, Index, Mode, ReplicaId, Term};
-
     use super::*;
+    use crate::testkit::{FakeHosts, store};
 
     fn replica(dir: PathBuf, cluster: u64) -> Source<'static> {
-        let mut opened = plainsong_storage::open(&dir, ReplicaId(1), "choir").expect("a new folder");
-        let members = vec![opened.recovered.me];
-        let record = Founding { cluster: ClusterId(cluster), mode: Mode::Quorum, members, format: Format(0) };
-        let append = vec![Entry { index: Index(1), term: Term(0), time: 0, body: Body::Founding(record) }];
-        opened.log.write(&[Batch { append, ..Batch::default() }]).expect("written");
+        store(&dir, cluster, &[]);
         Source { dir, replica: None }
     }
 
@@ -160,5 +155,42 @@ mod tests {
         assert!(goes_on(new, new, false) && goes_on(new, old, false) && goes_on(old, new, true));
         // At a terminal, the question would wait for an answer.
         assert!(std::io::IsTerminal::is_terminal(&std::io::stdin()) || !goes_on(old, new, false));
+    }
+
+    #[test]
+    fn neither_another_backup_nor_an_incomplete_one_is_that_of_the_upgrade() {
+        let root = tempfile::tempdir().expect("a temporary folder");
+        let folder = root.path().join("backups");
+        let source = replica(root.path().join("1"), 1);
+        source.take(&folder.join("monday")).expect("taken");
+        store(&folder.join(name_prefix()), 1, &[]);
+        assert_eq!(find_in(&folder, &source.dir), [PathBuf::new(); 0]);
+    }
+
+    #[test]
+    fn the_first_running_host_with_the_new_release_takes_it_unless_an_earlier_run_has() {
+        let fake = FakeHosts::new();
+        for host in ["a", "b", "c"] {
+            fake.answer(host, &"/backup", b"");
+        }
+        let [old, new, later] = ["0.9.0", &Release::own().to_string(), "99.0.0"].map(Release::parse);
+        // For each host, the running release and the installed one.
+        for (releases, is_restarted, tasks) in [
+            ([(old, new); 3], true, "a Keep"),
+            ([(old, new); 3], false, ""),
+            ([(None, new), (old, old), (old, new)], true, "c Keep"),
+            ([(old, new), (new, new), (old, new)], true, "a FindKept"),
+            ([(new, new), (new, later), (new, new)], true, ""),
+        ] {
+            let hosts = fake.config.replicas.iter().zip(releases).map(|(replica, (running, installed))| Host {
+                replica,
+                shell: fake.shell(replica),
+                installed: installed.expect("a release"),
+                running,
+                is_restarted,
+            });
+            ensure(&Vec::from_iter(hosts), true).expect("it goes on");
+            assert_eq!(fake.take_tasks(), tasks, "{releases:?}");
+        }
     }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use plainsong_command::access::{Servers, routes, via};
 use plainsong_command::progress::ProgressLine;
+use plainsong_command::report::Report;
 use plainsong_command::shell::Shell;
 use plainsong_command::shell::template::ReplicaLocation;
 use plainsong_command::{Exit, Failure, block_on, output};
@@ -33,8 +34,16 @@ pub fn run(file: &Path, config: &Config, to: &Path) -> Result<Taken, Failure> {
         hosts.push(Host { replica, shell: Shell::find(config, &ReplicaLocation::of(replica), via.as_deref())? });
     }
     let reports = block_on(status::reports(&Servers::of_config(file)?, file))?.unwrap_or_default();
-    let serving = reports.iter().filter(|(_, report)| report.leader.is_some()).map(|(_, report)| report.answered_by);
-    let serving = Vec::from_iter(serving);
+    first_success(&choose(hosts, reports.iter().map(|(_, report)| report), config), |host| host.take(file, config, to))
+}
+
+/// Keeps the hosts whose replicas serve, or else the one with the newest log.
+fn choose<'a, 'r>(
+    mut hosts: Vec<Host<'a>>,
+    reports: impl Iterator<Item = &'r Report>,
+    config: &Config,
+) -> Vec<Host<'a>> {
+    let serving = Vec::from_iter(reports.filter(|report| report.leader.is_some()).map(|report| report.answered_by));
     if serving.is_empty() {
         hosts.sort_by_cached_key(|host| Reverse(host.measure(config).map(|extent| extent.recency())));
         // Another one's backup would silently lack messages.
@@ -42,10 +51,7 @@ pub fn run(file: &Path, config: &Config, to: &Path) -> Result<Taken, Failure> {
     } else {
         hosts.retain(|host| serving.contains(&host.replica.id.into()));
     }
-    first_success(&hosts, |host| {
-        output::print_stderr(&format!("taking a backup of replica {} on {}", host.replica.id, host.replica.host));
-        if host.shell.is_local() { Source::of(file, config, host.replica.id).take(to) } else { host.fetch(to) }
-    })
+    hosts
 }
 
 /// Tries the `hosts` in turn, and prints why any but the last has failed.
@@ -84,6 +90,11 @@ impl Host<'_> {
         extent.map_err(warn).ok()?
     }
 
+    fn take(&self, file: &Path, config: &Config, to: &Path) -> Result<Taken, Failure> {
+        output::print_stderr(&format!("taking a backup of replica {} on {}", self.replica.id, self.replica.host));
+        if self.shell.is_local() { Source::of(file, config, self.replica.id).take(to) } else { self.fetch(to) }
+    }
+
     fn fetch(&self, to: &Path) -> Result<Taken, Failure> {
         let worker = self.worker()?;
         let parent = to.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
@@ -117,4 +128,81 @@ pub(crate) fn take_to_send(file: &Path, config: &Config, id: u16) -> Result<(Scr
     let backup = scratch.path().join("backup");
     source.take(&backup)?;
     Ok((scratch, backup))
+}
+
+#[cfg(test)]
+mod tests {
+    use plainsong_server::config::BACKUP_FILE;
+    use plainsong_storage::{BACKUP_MANIFEST, is_backup};
+
+    use super::*;
+    use crate::testkit::{FILE, FakeHosts, store};
+
+    #[test]
+    fn the_serving_replicas_are_asked_or_else_only_the_one_with_the_newest_log() {
+        let fake = FakeHosts::new();
+        let chosen = |leaders: [u16; 2]| {
+            let report =
+                |(id, leader)| Report::parse("00ff", &[format!("ok|status|{id}|{leader}|7|1")]).expect("a report");
+            let reports = Vec::from_iter([1, 3].into_iter().zip(leaders).map(report));
+            let hosts = fake.config.replicas.iter().map(|replica| Host {
+                replica,
+                shell: if replica.id == 1 { Shell::LOCAL } else { fake.shell(replica) },
+            });
+            Vec::from_iter(choose(hosts.collect(), reports.iter(), &fake.config).iter().map(|host| host.replica.id))
+        };
+        assert_eq!([chosen([3, 3]), chosen([0, 3])], [&[1, 3][..], &[3]]);
+        // The local log ends at the time 3.
+        store(&fake.config.replica_dir(1), 1, &["|1|ann", "|1|bob"]);
+        for (time, newest) in [(2, 1), (4, 2)] {
+            fake.answer("b", &LogEnd { time, ..LogEnd::default() }, b"");
+            assert_eq!(chosen([0, 0]), [newest]);
+        }
+    }
+
+    #[test]
+    fn a_backup_is_kept_only_if_it_arrives_as_it_was_taken() {
+        let fake = FakeHosts::new();
+        let (data, hash) = (fake.path("remote"), &FILE[1..65]);
+        store(&data, 1, &["|1|ann", &format!("ann#2|{FILE}|5|ann|x")]);
+        fs::create_dir_all(data.join("files"))
+            .and_then(|()| fs::write(data.join("files").join(hash), "x"))
+            .expect("written");
+        let replica = &fake.config.replicas[0];
+        let host = Host { replica, shell: fake.shell(replica) };
+        for (lost, failure) in [
+            (None, None),
+            (Some("state.db"), Some("damaged on its way")),
+            (Some(&*format!("files/{hash}")), Some("damaged on its way")),
+            (Some(BACKUP_MANIFEST), Some("backup.txt")),
+        ] {
+            let root = tempfile::tempdir().expect("a temporary folder");
+            let [taken, to] = ["taken", "to"].map(|name| root.path().join(name));
+            Source { dir: data.clone(), replica: None }.take(&taken).expect("taken");
+            lost.map_or(Ok(()), |name| fs::remove_file(taken.join(name))).expect("it was there");
+            let mut sent = Vec::new();
+            transfer::send(&taken, &mut sent, &mut |_, _| {}).expect("it reads");
+            fake.answer("a", &(), &sent);
+            let why = host.take(Path::new("config.yaml"), &fake.config, &to).err().map(|why| why.to_string());
+            assert!(
+                why.as_ref().map_or(failure.is_none(), |why| failure.is_some_and(|part| why.contains(part))),
+                "{lost:?}: {why:?}"
+            );
+            assert_eq!(is_backup(&to), lost.is_none());
+        }
+    }
+
+    #[test]
+    fn a_host_takes_it_in_its_folder_for_backups_if_that_exists() {
+        let fake = FakeHosts::new();
+        // The config has no such replica, so none is asked whether it serves.
+        store(&fake.config.replica_dir(9), 1, &[]);
+        let folder = fake.path("backups");
+        fs::write(fake.path(BACKUP_FILE), format!("FOLDER={}", folder.display())).expect("written");
+        for exists in [false, true] {
+            let (scratch, backup) = take_to_send(&fake.path("config.yaml"), &fake.config, 9).expect("taken");
+            assert_eq!((is_backup(&backup), scratch.path().starts_with(&folder)), (true, exists));
+            fs::create_dir_all(&folder).expect("created");
+        }
+    }
 }

@@ -90,3 +90,20 @@ pub fn is_serving(config: &Config, id: u16) -> Result<bool, Failure> {
 fn folder_of_host(file: &Path) -> PathBuf {
     BackupPlan::parse(&fs::read_to_string(file.with_file_name(BACKUP_FILE)).unwrap_or_default()).folder
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testkit::{FakeHosts, store};
+
+    #[test]
+    fn a_backup_has_the_config_unless_that_is_built_in() {
+        let fake = FakeHosts::new();
+        // The config has no such replica, so none is asked whether it serves.
+        store(&fake.config.replica_dir(9), 1, &[]);
+        for (name, file, has_config) in [("1", fake.path("config.yaml"), true), ("2", PathBuf::new(), false)] {
+            Source::of(&file, &fake.config, 9).take(&fake.path(name)).expect("taken");
+            assert_eq!(fake.path(name).join("config").exists(), has_config);
+        }
+    }
+}

@@ -243,8 +243,9 @@ mod tests {
 
     use super::super::losses::tests::{backup, later};
     use super::*;
+    use crate::testkit::{FILE, append, store};
 
-    /// One replica, which has `before` until it is stopped, and then `after`.
+    /// Two replicas. The first has `before` until it is stopped, and then `after`. The second is unchanged.
     struct Fake {
         before: Inventory,
         after: Inventory,
@@ -254,16 +255,19 @@ mod tests {
 
     impl Site for Fake {
         fn names(&self) -> Vec<String> {
-            vec!["host1".to_owned()]
+            vec!["host1".to_owned(), "host2".to_owned()]
         }
 
         fn verify(&self, _: &Candidate) -> Result<Contents, Failure> {
             Ok(Contents { inventory: backup(), ..Contents::default() })
         }
 
-        fn examine(&self, _: usize, _: &Candidate) -> Result<Holding, Failure> {
+        fn examine(&self, position: usize, _: &Candidate) -> Result<Holding, Failure> {
             if self.is_restored {
                 return Ok(Holding::Restored);
+            }
+            if position == 1 {
+                return Ok(Holding::Data(unchanged()));
             }
             let is_stopped = self.steps.borrow().contains(&"stop");
             Ok(Holding::Data(if is_stopped { &self.after } else { &self.before }.clone()))
@@ -312,7 +316,7 @@ mod tests {
     #[test]
     fn what_would_be_undone_stops_a_restore_before_the_question_unless_it_is_allowed() {
         let (next, steps) = approve("ours", [erased(), erased()], "");
-        assert!(next.is_err_and(|why| why.contains("host1 has changes that are newer than the backup\n")));
+        assert!(next.is_err_and(|why| why.contains(": host1 has changes that are newer than the backup\n")));
         assert_eq!(steps, "");
         let replaced = (Ok(Next::Replace), "confirm stop".to_owned());
         assert_eq!(approve("ours", [erased(), erased()], "--ignore-newer"), replaced);
@@ -325,6 +329,20 @@ mod tests {
         let edited = || later(|replica| replica.messages[0].text = 8);
         let (next, _) = approve("ours", [edited(), edited()], "");
         assert!(next.is_err_and(|why| why.contains("host1 has messages that are newer than the backup\n")));
+    }
+
+    #[test]
+    fn a_refusal_names_all_replicas_that_have_something_newer() {
+        let request = Request {
+            backup: &Candidate::default(),
+            file: Path::new("config.yaml"),
+            config: &Config::default(),
+            ignores_newer: false,
+            is_dry_run: false,
+        };
+        let holders = vec!["host1".to_owned(), "host2".to_owned()];
+        let survey = Survey { holders, losses: Losses::between(&erased(), &backup(), None), ..Survey::default() };
+        assert!(request.refuse_losses(&survey, "").is_err_and(|why| why.to_string().starts_with("host1, host2 have ")));
     }
 
     #[test]
@@ -357,5 +375,19 @@ mod tests {
         let (next, steps) = approve("ours", [unchanged(), erased()], "");
         assert!(next.is_err_and(|why| why.contains("are stopped") && why.contains("erased messages: 2 (ann)")));
         assert_eq!(steps, "confirm stop");
+    }
+
+    #[test]
+    fn a_file_that_the_backup_lacks_is_reported_only_if_a_message_has_it() {
+        // The second message is refused, because its recipient does not exist.
+        for (to, lines) in [("ann", 1), ("bob", 0)] {
+            let root = tempfile::tempdir().expect("a folder");
+            let [dir, path] = ["data", "backup"].map(|name| root.path().join(name));
+            store(&dir, 1, &["|1|ann"]);
+            append(&dir, &format!("ann#2|{FILE}|5|{to}|x"));
+            crate::backup::Source { dir, replica: None }.take(&path).expect("taken");
+            let contents = Contents::verify(&Candidate { path, ..Candidate::default() }).expect("it is sound");
+            assert_eq!(contents.lost_files.lines().count(), lines, "{}", contents.lost_files);
+        }
     }
 }

@@ -217,3 +217,50 @@ impl Right {
 fn fingerprint(text: &str) -> u64 {
     u64::from_be_bytes(*Sha256::digest(text).first_chunk().expect("it has 32 bytes"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testkit::store;
+
+    /// Ann is the account 2, and #ops is 3.
+    const START: [&str; 2] = ["|1|ann", "ann#2|14|#ops"];
+    /// The end of a backup with that start.
+    const END: LogEnd = LogEnd { origin: 7, cluster: 7, last: 3, term: 1, time: 3 };
+
+    fn inventory(commands: &[&str], backup: LogEnd) -> Inventory {
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        store(dir.path(), END.origin, &[&START, commands].concat());
+        Inventory::of(dir.path(), backup).expect("it reads").expect("it is founded")
+    }
+
+    fn ids(inventory: &Inventory) -> Vec<u64> {
+        inventory.messages.iter().map(|message| message.id).collect()
+    }
+
+    #[test]
+    fn a_log_continues_a_backup_only_if_it_has_its_last_entry_and_its_origin() {
+        let backups = [END, LogEnd { time: 4, ..END }, LogEnd { last: 9, ..END }, LogEnd { origin: 8, ..END }];
+        assert_eq!(backups.map(|backup| inventory(&["|1|bob"], backup).continues_backup), [true, false, false, false]);
+    }
+
+    #[test]
+    fn a_missed_heartbeat_after_the_backup_is_left_out_unless_that_is_of_another_cluster() {
+        let commands = ["ann#2|40|#ops|job|1h", "|missed|3|job|4", "ann#2|5|#ops|x"];
+        assert_eq!(ids(&inventory(&commands, END)), [6]);
+        assert_eq!(ids(&inventory(&commands, LogEnd { origin: 8, ..END })), [5, 6]);
+    }
+
+    #[test]
+    fn the_messages_of_the_pager_and_those_that_nobody_has_are_left_out() {
+        let reminded = ["ann#2|5|#ops|x", "ann#2|77|4|1", "|tell|2"];
+        assert_eq!(ids(&inventory(&reminded, END)), [4]);
+        assert_eq!(ids(&inventory(&["|1|bob", "bob#4|5|bob|x", "bob#4|4"], END)), [0; 0]);
+    }
+
+    #[test]
+    fn only_the_membership_in_a_private_room_is_a_right() {
+        let rights = |commands| inventory(commands, END).accounts[&2].rights.len();
+        assert_eq!([rights(&[]), rights(&["ann#2|20|#ops|access|closed"])], [0, 1]);
+    }
+}

@@ -217,6 +217,12 @@ pub(super) mod tests {
     }
 
     #[test]
+    fn the_message_of_a_closed_account_is_counted_without_a_name() {
+        let replica = later(|it| it.messages.push(Message { sender: 9, ..message(11, DAY) }));
+        assert_eq!(undone(&replica), "new or edited messages: 1");
+    }
+
+    #[test]
     fn a_message_that_has_expired_was_not_erased() {
         let replica = later(|it| it.messages.clear());
         let losses = Losses::between(&replica, &backup(), Some(Duration::from_millis(8 * DAY)));

@@ -199,6 +199,22 @@ fn the_files_of_a_history_that_the_log_contradicts_are_set_aside() {
 }
 
 #[test]
+fn only_the_files_that_overlap_the_log_are_compared_with_it() {
+    let old = three_files();
+    // As after a restore to entry 400, whose log does not reach the last file yet.
+    let after = entries(401, 500).into_iter().map(|entry| Entry { time: entry.time + 1, ..entry });
+    let data = log_of(entries(1, 400).into_iter().chain(after).collect());
+    assert!(set_aside_contradicting(data.path(), old.path()).expect("it reads").is_some());
+    assert_eq!(names(old.path()), [(1, 300)]);
+
+    // A file that ends before the log's base is not even opened.
+    let data = dir();
+    cut(&mut filled(data.path()), 1_024);
+    fs::write(old.path().join(list_ranges(old.path()).expect("listed")[0].file_name()), "damaged").expect("written");
+    assert_eq!(set_aside_contradicting(data.path(), old.path()).expect("nothing is read"), None);
+}
+
+#[test]
 fn the_files_beyond_a_backup_or_of_another_cluster_are_set_aside() {
     for (backup, kept) in [(log_of(entries(1, 600)), 2), (log_of(entries(1, 599)), 1), (of_another_cluster(), 0)] {
         let old = three_files();
