@@ -23,11 +23,10 @@ fn jpeg(bytes: usize) -> Vec<u8> {
 }
 
 #[test]
-#[ignore = "slow"]
-fn a_picture_and_a_status_are_shown_everywhere_exported_and_forgotten_with_the_account() {
+fn only_its_owner_changes_a_picture_and_every_replica_shows_it_after_a_login() {
     let _turn = together();
     let cluster = with_web_ports("");
-    let [mut ann, mut bob] = ["ann", "bob"].map(|name| Person::new(&cluster, 1, name));
+    let _people = ["ann", "bob"].map(|name| Person::new(&cluster, 1, name));
     let picture = jpeg(PICTURE_BYTES_MAX);
     for (name, request, body, status) in [
         ("bob", "GET /users/ann/picture", &b""[..], 404),
@@ -51,7 +50,16 @@ fn a_picture_and_a_status_are_shown_everywhere_exported_and_forgotten_with_the_a
         assert!(status == 200 && body == picture, "{head}");
         assert!(["content-type: image/jpeg", "no-store", "sandbox"].iter().all(|part| head.contains(part)), "{head}");
     }
+}
 
+#[test]
+#[ignore = "slow"]
+fn a_picture_and_a_status_are_listed_exported_and_forgotten_with_the_account() {
+    let _turn = together();
+    let cluster = with_web_ports("");
+    let [mut ann, mut bob] = ["ann", "bob"].map(|name| Person::new(&cluster, 1, name));
+    let picture = jpeg(PICTURE_BYTES_MAX);
+    assert_eq!(ask(&cluster, 2, "ann", "PUT /users/ann/picture", &picture).0, 200);
     ann.expect("profile|status|1h|at the dentist", "ok|profile|status");
     let hash_line = format!("picture|ann|{}", chat::Hex(&Sha256::digest(&picture)));
     let seen = bob.reply_to("whois|ann|bob").data;

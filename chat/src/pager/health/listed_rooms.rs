@@ -50,3 +50,21 @@ pub(crate) fn record_page<S: Storage>(
     rooms.failed.extend((!is_accepted).then_some(room));
     storage.set_row(CLUSTER, &(), index, &rooms)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::MapStorage;
+
+    #[test]
+    fn only_formats_before_20_record_a_failed_page() {
+        let room = AccountId(3);
+        for (format, failed) in [(19, vec![room]), (20, vec![])] {
+            let mut state = MapStorage::new();
+            state.set_format(format);
+            let Ok(()) = add(&mut state, 1, room);
+            let Ok(()) = record_page(&mut state, 2, room, false);
+            assert_eq!(read(&state).map(|rooms| rooms.failed), Ok(failed));
+        }
+    }
+}

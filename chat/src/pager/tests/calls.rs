@@ -173,3 +173,13 @@ fn the_answer_to_one_call_leaves_the_others_waiting() {
         assert_eq!(world.news_for_caller(id), ["bob has resolved it."]);
     }
 }
+
+#[test]
+fn the_last_answered_call_leaves_no_row() {
+    let mut world = callable();
+    let left = [world.call(), world.call()].map(|id| {
+        world.succeed("ann", &format!("acknowledge|{id}"));
+        world.state.count_rows("waiting_calls")
+    });
+    assert_eq!(left, [1, 0]);
+}

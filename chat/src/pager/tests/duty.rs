@@ -262,3 +262,53 @@ fn a_minute_of_maintenance_is_forgiven_only_once() {
     world.wait(24 * HOUR);
     assert!(!world.may_hold("bob", "1m"));
 }
+
+#[test]
+fn a_handoff_names_the_most_urgent_incident_first_since_format_19() {
+    for format in [18, 19] {
+        let mut world = rotation();
+        world.state.set_format(format);
+        let mut ids = ["warning", "critical"]
+            .map(|severity| world.open(&format!("monitor||||severity={severity}|trigger|#ops||{severity}|x")));
+        let (text, _) = world.posted_by(&world.handoff_to("2")).expect("a message");
+        let (_, named) = text.split_once("Open incidents:").expect("they are named");
+        if format == 19 {
+            ids.reverse();
+        }
+        assert!(ids.map(|id| named.find(&format!(" {id} ")).expect("it is named")).is_sorted(), "{text}");
+    }
+}
+
+#[test]
+fn each_kind_of_hold_waits_for_its_format() {
+    for (request, format) in [
+        ("maintenance|#ops|1h", 16),
+        ("set|#ops|hours|mon 9-17[UTC]", 16),
+        ("set|#ops|hours|mon 9-17; sat 10-12[UTC]", 17),
+        ("maintenance|#ops|2030-01-01|1h", 17),
+        ("set|#ops|hours_for|warnings", 19),
+    ] {
+        let mut world = rotation();
+        world.state.set_format(format - 1);
+        assert_eq!(world.request("ann", request), "err|BAD_REQUEST", "{request}");
+        world.state.set_format(format);
+        world.succeed("ann", request);
+    }
+}
+
+#[test]
+fn a_change_of_the_schedule_stores_only_what_its_format_has() {
+    for (format, is_reviewed, has_roster) in [(15, false, false), (16, true, false), (17, true, true)] {
+        let mut world = team();
+        world.request("ann", "set|#ops|rotation|ann,bob");
+        world.state.set_format(format);
+        world.say("operator|@a|suspend|bob");
+        let Ok(roster) = world.state.announced_roster(ROOM);
+        assert_eq!(
+            (world.duty().handoff_version == world.index, roster.is_some()),
+            (is_reviewed, has_roster),
+            "{format}"
+        );
+        assert!(roster.is_none_or(|roster| roster.absences.is_empty()));
+    }
+}

@@ -14,6 +14,8 @@ fn an_entry_with_another_op_or_beyond_a_limit_is_not_read() {
         ("37|X|bob", &most, &too_much),
         ("36|X|1h|flaps", &ids(INCIDENT_IDS_MAX), &ids(INCIDENT_IDS_MAX + 1)),
         ("36|7|X|flaps", "24h", "25h"),
+        ("20|#ops|then|X|max", "1", "0"),
+        ("20|#ops|then|X|max", "100", "101"),
     ] {
         let is_read = |field| Command::parse(&format!("bob#2|{}", entry.replace('X', field))).is_some();
         assert_eq!([valid, invalid].map(is_read), [true, false], "{entry}");

@@ -239,3 +239,36 @@ fn a_list_of_duties_reads_the_present_schedule_before_and_after_each_announcemen
         }
     }
 }
+
+#[test]
+fn a_list_goes_by_the_announced_roster_only_while_that_is_current_and_a_page_never_does() {
+    use crate::pager::schedule::absence_notices::ROOMS_PER_ENTRY;
+    use crate::pager::schedule::rosters::{Source, of_room};
+
+    // The empty roster shows which source is read.
+    let sources = |world: &mut World| {
+        let Ok(()) = world.state.set_announced_roster(ROOM, &Roster::default());
+        [Source::Announcement, Source::Members]
+            .map(|source| of_room(&world.state, ROOM, source) == Ok(Roster::default()))
+    };
+    let mut never_announced = team();
+    never_announced.request("ann", "set|#ops|rotation|ann");
+    never_announced.state.set_format(NEWEST_FORMAT);
+    assert_eq!(sources(&mut never_announced), [false, false]);
+
+    let mut world = scheduled();
+    world.state.set_format(NEWEST_FORMAT);
+    assert_eq!(sources(&mut world), [true, false]);
+    world.succeed("bob", "absence||1h");
+    assert_eq!(sources(&mut world), [false, false]);
+    world.announce("1", "5||");
+
+    // The rooms of an absent account are reviewed over several entries.
+    world.say("|1|zoe");
+    for room in 0..=ROOMS_PER_ENTRY {
+        world.succeed("zoe", &format!("join|#r{room}"));
+    }
+    assert_eq!(sources(&mut world), [true, false]);
+    world.succeed("zoe", "absence||1h");
+    assert_eq!(sources(&mut world), [false, false]);
+}

@@ -57,6 +57,7 @@ fn a_malformed_setting_is_refused_with_its_cause() {
         ("callers|all", "members or anyone"),
         ("rotation|ann|1w mon-fri|2027-01-04T09:00[UTC]", "only with shifts of 1d"),
         ("rotation|ann|1d mo-fr|2027-01-04T09:00[UTC]", "are not days"),
+        ("rotation|ann|1 week|2027-01-04T09:00[UTC]", "duration"),
     ] {
         let refusal = requests::parse(&format!("set|#ops|{setting}"), true).request.expect_err(setting);
         assert!(format!("{refusal:?}").contains(cause), "{setting}: {refusal:?}");
@@ -294,4 +295,22 @@ fn a_room_and_the_operator_are_warned_of_losing_a_target() {
         world.succeed(name, "leave|#ops");
         assert_eq!(world.notice(), "", "the leader announces the skip");
     }
+}
+
+#[test]
+fn a_setting_concerns_its_targets() {
+    let Ok(Request::Change(change)) = requests::parse("set|#ops|then|1|#leads,max", true).request else {
+        panic!("a change")
+    };
+    assert_eq!(["#leads", "max", "lea"].map(|name| change.concerns(&Name::from_stored(name))), [true, true, false]);
+}
+
+#[test]
+fn neither_a_person_nor_a_deleted_room_records_whose_target_it_is() {
+    let mut world = company();
+    world.succeed("ann", "set|#ops|then|1|#leads,max");
+    assert_eq!(world.state.count_rows("targeted_by"), 1);
+    world.succeed("bob", "end|#leads");
+    world.succeed("ann", "set|#ops|then|");
+    assert_eq!(world.state.count_rows("targeted_by"), 0);
 }

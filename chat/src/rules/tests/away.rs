@@ -132,3 +132,9 @@ fn a_recent_room_message_concerns_the_accounts_that_it_mentions() {
         assert_eq!(recent[0].to.iter().map(|account| account.0).collect::<Vec<_>>(), expected, "{line}");
     }
 }
+
+#[test]
+fn the_owner_of_a_room_that_cannot_be_read_is_not_given_to_the_room_before_it() {
+    let rooms = crate::RoomOverview::parse_all(["room|#a|1|open|-|-|", "room|#b|?", "room|#b|owner|ann"]);
+    assert_eq!(Vec::from_iter(rooms.into_iter().map(|room| room.owner)), [None]);
+}

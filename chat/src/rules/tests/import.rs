@@ -180,6 +180,9 @@ fn a_large_later_import_hides_no_unread_message() {
         let mut unread = world.unread_of_ann();
         unread.sort();
         assert_eq!(unread, [("#new".to_owned(), 2), ("bob".to_owned(), 1)], "after {count} to {to}");
+        let top_level =
+            reads::CountUnread { account: AccountId(1), rooms: vec![Name::from_stored("#new")], begun: None };
+        assert_eq!(world.state.read(top_level), Ok((vec![2], None)));
     }
 }
 

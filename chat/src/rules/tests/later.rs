@@ -221,3 +221,41 @@ fn only_the_pager_replies_to_its_messages_without_seeing_them() {
     let may_reply = |me, id| crate::requests::visible::replied_message(&world.state, me, MessageId(id)).is_ok();
     assert_eq!([may_reply(pager, reminder), may_reply(pager, 8), may_reply(AccountId(4), 11)], [true, false, false]);
 }
+
+#[test]
+fn no_text_waits_after_the_last_one_nor_for_a_deleted_account_and_a_program_gets_none() {
+    let mut world = play("bob#2|53|#ops|create|post|ci|SECRETS, dan#4|4");
+    for account in [CYD, AccountId(4), AccountId(8)] {
+        queue(&mut world, account, "x");
+    }
+    assert_eq!(due_times(&world), [(CYD, Millis(0)), (AccountId(8), Millis(0))]);
+    assert!(tell(&mut world).is_some());
+    assert_eq!((world.say("|tell|8").as_str(), due_times(&world)), ("ok|counted|0", vec![]));
+}
+
+#[test]
+fn an_entry_that_finds_nothing_due_changes_nothing() {
+    let mut world = play("format 20");
+    let before = world.state.clone();
+    assert_eq!(tell(&mut world), None);
+    assert!(world.state == before);
+}
+
+#[test]
+fn an_item_is_back_when_its_room_is_joined_again() {
+    let world = play("bob#2|5|#ops|x, bob#2|5|cyd|y, cyd later|8, cyd leave|#ops, cyd later|9, cyd join|#ops");
+    assert_eq!(saved(&world), ["8 #ops", "9 bob"]);
+}
+
+#[test]
+fn only_a_page_that_is_not_the_last_names_the_next() {
+    let mut world = play("format 20");
+    for _ in 0..101 {
+        world.say("cyd#3|5|cyd|x");
+        world.say(&format!("cyd#3|77|{}", world.index));
+    }
+    let page =
+        |after| world.state.read(reads::ListSaved { account: CYD, after }).map(|(items, next)| (items.len(), next));
+    let last_of_first = world.index - 2;
+    assert_eq!([page(0), page(last_of_first)], [Ok((100, Some(last_of_first))), Ok((1, None))]);
+}

@@ -146,3 +146,12 @@ fn before_format_20_a_suspension_leaves_invitations_and_tells_nothing_of_keys() 
     ));
     assert_eq!(notice(&world, 2).0.len(), 3);
 }
+
+#[test]
+fn an_invitation_that_was_used_twice_is_recorded_once() {
+    let [once, twice] = ["dan#4|49|10", "dan#4|49|10, dan#4|49|10"].map(|uses| {
+        let world = play(&format!("{INVITED}, {uses}"));
+        access(&world, "dan", None).map(|lines| lines.len())
+    });
+    assert_eq!((once, twice), (Ok(1), Ok(1)));
+}

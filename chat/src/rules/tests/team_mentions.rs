@@ -2,7 +2,7 @@
 
 use super::script::{OPS, play, resume};
 use super::*;
-use crate::limits::{ON_CALL_MENTIONS_MAX, QUESTIONS_MAX, TEAM_MEMBERS_EXAMINED_MAX, TEAM_REACH_MAX};
+use crate::limits::{ON_CALL_MENTIONS_MAX, QUESTIONS_MAX, TEAM_MEMBERS_EXAMINED_MAX, TEAM_REACH_MAX, THREAD_WALK_MAX};
 use crate::{ActivityRecord, ActivityRequest, Callers, Mentions, MessageExtras, OnCallMention, Text, reads};
 
 const BOB: AccountId = AccountId(2);
@@ -254,6 +254,7 @@ fn a_handoff_links_the_questions_without_a_reply_or_a_reaction_of_the_person_onc
         world.hand_off_to(BOB),
         format!("Unanswered questions: /#ops/{open}, /#hq/{public}, /#ops/{follow_up}.")
     );
+    assert_eq!(world.state.count_rows("questions"), 0);
     assert_eq!([world.hand_off_to(CYD), world.hand_off_to(BOB)], ["", ""]);
 }
 
@@ -297,7 +298,7 @@ fn a_handoff_links_ten_questions_and_answered_ones_do_not_displace_them() {
 fn a_name_is_unmatched_once_and_only_if_its_person_cannot_read_the_message() {
     let mut world = company("ann join|#sales, bob join|#sales");
     for chat in ["#sales", "bob"] {
-        let id = world.write("ann", chat, None, "@ann @bob @dan @dan");
+        let id = world.write("ann", chat, None, "@ann @bob @dan @dan.");
         assert_eq!(world.unmatched("ann", id), "dan outside", "{chat}");
     }
 }
@@ -306,7 +307,7 @@ fn a_name_is_unmatched_once_and_only_if_its_person_cannot_read_the_message() {
 fn a_message_asks_for_few_people_on_call_and_for_each_once() {
     let mut world = company("ann join|#sales");
     world.add_members("a", 1, &["#r0", "#r1", "#r2", "#r3", "#r4", "#r5", "#r6", "#r7", "#r8", "#r9"]);
-    let names = String::from_iter((0..ON_CALL_MENTIONS_MAX).map(|room| format!("@oncall-r{room} @oncall-r{room} ")));
+    let names = String::from_iter((0..ON_CALL_MENTIONS_MAX).map(|room| format!("@oncall-r{room} @oncall-r{room}. ")));
     let id = world.write("ann", "#hq", None, &format!("{names} @oncall-ops"));
     let expected =
         Vec::from_iter((0..ON_CALL_MENTIONS_MAX).map(|room| format!("oncall_mention {id}|oncall-r{room}|cyd")));
@@ -342,4 +343,45 @@ fn a_room_remembers_a_bounded_number_of_questions() {
         world.write("bob", "#ops", None, "@oncall");
     }
     assert!(world.hand_off_to(BOB).ends_with(&format!("and {} more.", QUESTIONS_MAX - 10)));
+}
+
+#[test]
+fn after_two_huge_threads_only_a_direct_reply_counts_as_an_answer() {
+    let mut world = shift();
+    let [first, second, reacted, replied] = [(); 4].map(|()| world.write("bob", "#ops", None, "@oncall"));
+    for question in [first, second] {
+        for _ in 0..THREAD_WALK_MAX {
+            world.say("bob#2|5|#ops|x");
+            let Ok(()) = world.state.set_fact(MessageId(world.index), &Fact::Replied(MessageId(question)), true);
+        }
+    }
+    world.say(&format!("cyd#3|24|{reacted}|ok"));
+    world.write("cyd", "#ops", Some(replied), "yes");
+    assert_eq!(
+        world.hand_off_to(BOB),
+        format!("Unanswered questions: /#ops/{first}, /#ops/{second}, /#ops/{reacted}.")
+    );
+}
+
+#[test]
+fn the_members_of_the_smaller_room_are_searched_page_by_page_until_enough_are_found() {
+    let mut world = company("ann join|#sales, cyd join|#sales");
+    world.add_members("a", TEAM_REACH_MAX + 1, &["#hq", "#large"]);
+    world.add_members("b", TEAM_MEMBERS_EXAMINED_MAX, &["#large"]);
+    resume(&mut world, "cyd join|#large");
+    assert_eq!(world.reached("ann", "#sales", "@large"), [CYD]);
+
+    let find = |chat: &str, team: &str, wanted| {
+        let [chat, team] = [chat, team].map(|name| world.principal(name).id);
+        let Ok(Some(team)) = world.state.room(team) else { panic!("it exists") };
+        let mut search = crate::rules::mentions::MemberSearch::new(AccountId(1), chat);
+        search.find(&world.state, &team, wanted, |_| false).map(|found| found.len())
+    };
+    assert_eq!([1, usize::MAX].map(|wanted| find("#hq", "#large", wanted)), [Ok(1), Ok(TEAM_REACH_MAX + 2)]);
+    assert_eq!([0, 1].map(|wanted| find("cyd", "#large", wanted)), [Ok(0), Ok(1)]);
+}
+
+#[test]
+fn all_means_the_whole_room_although_another_room_has_that_name() {
+    assert_eq!(company("dan join|#all").reached("ann", "#hq", "@all"), [ALL_HANDS]);
 }

@@ -110,3 +110,37 @@ fn the_details_of_a_thread_name_no_reply_that_the_reader_has_erased() {
     assert_eq!([details(ANN, 8), details(BOB, 8)], [("ann bob".to_owned(), false), ("bob".to_owned(), false)]);
     assert_eq!([details(BOB, 12).1, details(3, 12).1], [true, false]);
 }
+
+#[test]
+fn the_details_of_a_long_thread_have_its_newest_reply() {
+    let world = world("#ops", &[6; THREAD_WALK_MAX + 5]);
+    let query = reads::CountReplies { account: AccountId(BOB), ids: vec![MessageId(6)], with_details: true };
+    let details = world.state.read(query).expect("it is allowed").0.remove(0).details.expect("they were asked for");
+    assert_eq!(details.newest.map(|(id, _)| id.0), Some(world.index));
+}
+
+fn top_level(world: &World, page: HistoryPage<MessageId>, limit: usize) -> (Vec<u64>, Option<u64>) {
+    let query = reads::SelectTopLevel { account: AccountId(BOB), room: Name::from_stored("#ops"), page, limit };
+    let (_, ids, next) = world.state.read(query).expect("it is allowed");
+    (ids.iter().map(|id| id.0).collect(), next.map(|id| id.0))
+}
+
+#[test]
+fn a_page_of_top_level_messages_continues_after_the_last_one_that_it_has_or_has_skipped() {
+    let mut world = world("#ops", &[6, 6]);
+    for _ in 9..=11 {
+        world.say("ann#1|5|#ops|x");
+    }
+    assert_eq!(top_level(&world, NEWEST, 2), (vec![11, 10], Some(10)));
+    assert_eq!(top_level(&world, HistoryPage::Before(MessageId(10)), 9), (vec![9, 6], None));
+    assert_eq!(top_level(&self::world("#ops", &[6; 600]), OLDEST, 9), (vec![6], Some(505)));
+}
+
+#[test]
+fn the_oldest_reply_is_top_level_only_if_its_root_is_gone() {
+    let mut world = world("#ops", &[6, 6]);
+    let after_root = HistoryPage::After(MessageId(6));
+    assert_eq!(top_level(&world, after_root, 9), (vec![], None));
+    world.say("ann#1|8|6");
+    assert_eq!(top_level(&world, after_root, 9), (vec![7], None));
+}

@@ -223,4 +223,29 @@ mod tests {
         schedule.targets.list = vec![target(&[4, 7]), target(&[4])];
         assert_eq!(ends(&schedule), weekly);
     }
+
+    #[test]
+    fn a_target_without_a_member_never_changes_the_order() {
+        let mut schedule = team();
+        schedule.available.retain(|account| ![4, 5].contains(&account.0));
+        assert_eq!(Order::new(&schedule).next_change(time("2027-01-05")), Some(time("2027-01-11T09:00Z")));
+    }
+
+    #[test]
+    fn the_current_stretch_has_begun_with_the_last_change_of_its_backup() {
+        let first = Order::new(&team()).stretches(time("2027-01-07")).next();
+        assert_eq!(first.map(|stretch| stretch.from), Some(time("2027-01-06T12:00Z")));
+    }
+
+    #[test]
+    fn the_override_of_somebody_else_does_not_end_the_absence_of_a_target() {
+        let with_older_override = |team: &mut Schedule| {
+            send_on_holiday(team, &[4, 5]);
+            let roster = &mut team.targets.list[0].roster;
+            roster.available.insert(AccountId(7));
+            roster.absences.insert(AccountId(7), vec![Absence { id: HOLIDAY.id + 2, ..HOLIDAY }]);
+            roster.overrides.push(lasting_override(7, HOLIDAY.id + 1));
+        };
+        assert_eq!(order_after(with_older_override), [1, 6, 2, 3, 4]);
+    }
 }

@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use chat::{ContactMethod, Name};
 use plainsong_consensus::mode::Core;
 use plainsong_consensus::{
     Base, Body, Boot, ClusterId, Entry, Format, Founding, FoundingState, HardState, Incarnation, Index, Member,
@@ -16,10 +17,31 @@ use crate::replica::ExpiryPace;
 use crate::replica::maintenance::log_retention::LogRetentionLimits;
 use crate::replica::settings::ForgetSettings;
 use crate::wire::operator::Addresses;
+use crate::wire::paging::PagingSetup;
 
 /// Creates the only replica of a cluster, already elected leader, whose build knows these log formats.
 pub fn leader(formats: Formats) -> (Replica, Now) {
-    let (mut replica, now) = voter(1, formats);
+    elect(voter(1, formats))
+}
+
+/// Creates such a leader with the newest format, which pages these `rooms` through ntfy.
+pub fn leader_with_ntfy(rooms: &[&str]) -> (Replica, Now) {
+    elect(voter_with_ntfy(rooms))
+}
+
+/// Creates that replica before its election.
+pub fn voter_with_ntfy(rooms: &[&str]) -> (Replica, Now) {
+    let paging = PagingSetup {
+        services: vec![ContactMethod::Ntfy],
+        ntfy_url: "https://ntfy.example".to_owned(),
+        rooms: rooms.iter().map(|room| Name::from_stored(room)).collect(),
+        ..PagingSetup::default()
+    };
+    voter_with(1, Formats::RELEASED, paging)
+}
+
+/// Elects the only replica of a cluster.
+pub fn elect((mut replica, now): (Replica, Now)) -> (Replica, Now) {
     replica.handle(now, Event::Campaign);
     let (entries, _) = run_until_idle(&mut replica, now);
     assert!(matches!(&entries[..], [Entry { body: Body::Noop, .. }]), "it leads");
@@ -33,6 +55,10 @@ pub fn member(id: u16) -> Member {
 
 /// Creates replica 1 of a cluster of `of` voters, before it has heard of the others.
 pub fn voter(of: u16, formats: Formats) -> (Replica, Now) {
+    voter_with(of, formats, PagingSetup::default())
+}
+
+fn voter_with(of: u16, formats: Formats, paging: PagingSetup) -> (Replica, Now) {
     let me = member(1);
     let voters = (1..=of).map(member).collect::<Vec<_>>();
     let cluster = ClusterId(9);
@@ -76,7 +102,7 @@ pub fn voter(of: u16, formats: Formats) -> (Replica, Now) {
         avoided: Vec::new(),
         away: None,
         push: None,
-        paging: Default::default(),
+        paging,
         watchdog: None,
         is_in_container: false,
         cluster_room: None,

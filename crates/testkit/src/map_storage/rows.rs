@@ -9,6 +9,13 @@ use super::{MapResult, MapStorage};
 /// The version and the text of one owner's rows, by table and key.
 pub(super) type OwnedRows = BTreeMap<(&'static str, String), (u64, String)>;
 
+impl MapStorage {
+    /// Returns the number of rows in the table with this name.
+    pub fn count_rows(&self, table: &str) -> usize {
+        self.rows.values().flat_map(BTreeMap::keys).filter(|(name, _)| *name == table).count()
+    }
+}
+
 impl RowStorage for MapStorage {
     fn row<R: Row>(&self, owner: R::Owner, key: &R::Key) -> MapResult<Option<R>> {
         let stored = self.rows.get(&owner.into()).and_then(|rows| rows.get(&(R::TABLE, key.to_stored())));

@@ -15,7 +15,7 @@ use drill::{Cluster, ClusterOptions, Host, wait_until};
 use super::team::{Team, assert_lines, field, recorder, start_cluster, start_cluster_with};
 use crate::messaging::web::{get, web};
 use crate::paging::relay::enclose;
-use crate::support::harness::{PATIENCE, await_log, binary, last_follower, run, said, says, together};
+use crate::support::harness::{PATIENCE, await_log, binary, last_follower, run, said, says, start, together};
 use crate::support::person::Person;
 
 const ROTATION: [&str; 2] = ["rotation|bob,carol", "escalate|1h"];
@@ -299,4 +299,20 @@ fn only_the_operator_learns_that_a_listed_room_is_missing() {
     team.add_account(&cluster, "erin").expect("contact|#ops|verdict", "err|NOT_A_MEMBER|*");
     team.by("erin").expect("join|#dev", "ok|join|*");
     team.by("erin").expect("contact|#dev|verdict", "ok|contact|verdict|#dev|unlisted");
+}
+
+#[test]
+fn the_status_of_another_cluster_names_no_room_of_the_config() {
+    let _turn = together();
+    let [own, other] = ["#own", "#other"].map(|room| {
+        let cluster = start(1, "");
+        let mut ann = Person::new(&cluster, 1, "ann");
+        ann.expect(&format!("join|{room}"), "ok|*");
+        ann.expect(&format!("maintenance|{room}|1h"), "ok|*");
+        let is_named = || said(&run(&cluster, &["status"])).contains(&format!("hold: {room} ")).then_some(());
+        wait_until("the hold is shown", PATIENCE, is_named).expect("the config has the secret");
+        cluster
+    });
+    let status = said(&run(&own, &["status", "--server", &other.address(1).to_string()]));
+    assert!(status.contains("hold: pages are held in 1 room") && !status.contains('#'), "{status}");
 }

@@ -87,3 +87,50 @@ impl LeaderTask for PagerMessages {
         self.tick(cx);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use chat::{Answer, MessageId, Outcome};
+    use plainsong_consensus::Index;
+
+    use super::*;
+    use crate::machine::FLOOR;
+    use crate::replica::Replica;
+    use crate::replica::testkit::{elect, leader_with_ntfy, voter_with_ntfy};
+
+    fn tick(replica: &mut Replica, task: &mut PagerMessages) -> String {
+        format!("{:?}", replica.requests_of(|cx| task.tick(cx)))
+    }
+
+    fn due(account: u64) -> Effect {
+        Effect::PagerMessageDue { at: MessageId(1), account: AccountId(account), due: Millis(0) }
+    }
+
+    #[test]
+    fn only_a_leader_with_the_format_reads_the_due_times_and_only_once() {
+        let (mut replica, now) = voter_with_ntfy(&[]);
+        let mut task = PagerMessages::default();
+        assert_eq!(tick(&mut replica, &mut task), "[]");
+        task.on_applied(&due(1), now.at);
+        assert_eq!(task.wakeups.pop_due(Millis(0)), None, "a follower would keep it for ever");
+
+        let (mut replica, _) = elect((replica, now));
+        let newest = std::mem::replace(&mut replica.cx.formats.allowed, FLOOR);
+        assert_eq!(tick(&mut replica, &mut task), "[]");
+        replica.cx.formats.allowed = newest;
+        assert_eq!([(); 2].map(|()| tick(&mut replica, &mut task)), ["[Times]", "[]"]);
+        task.on_applied(&due(2), now.at);
+        assert_eq!(tick(&mut replica, &mut task), "[Tell(AccountId(2))]");
+    }
+
+    #[test]
+    fn many_due_messages_are_proposed_a_few_at_a_time() {
+        let (mut replica, _) = leader_with_ntfy(&[]);
+        let mut task = PagerMessages::default();
+        tick(&mut replica, &mut task);
+        let times = Answer::ListPagerMessageTimes((1..=9).map(|account| (AccountId(account), Millis(0))).collect());
+        let mut on_reply = |tag, reply| replica.requests_of(|cx| task.on_reply(cx, tag, reply)).len();
+        assert_eq!(on_reply(Tag::Times, TaskReply::Answer(times, Index(1))), IN_FLIGHT_MAX);
+        assert_eq!(on_reply(Tag::Tell(AccountId(1)), TaskReply::Outcome(Outcome::Counted(1))), 1);
+    }
+}

@@ -292,4 +292,13 @@ mod tests {
         schedule.duty.announced.version = 7;
         assert_eq!(records(&schedule), []);
     }
+
+    #[test]
+    fn planned_maintenance_wakes_the_leader_only_before_it_is_due() {
+        let since = time("2027-10-20");
+        let planned = vec![chat::Maintenance { by: AccountId(1), since, until: time("2027-10-21") }];
+        let schedule = weekly(Duty { on_call: Some(AccountId(1)), handoff_version: 7, planned, ..Duty::default() });
+        let next = |at| review(&schedule, |_| ScheduleNews::default(), Vec::new, at).next;
+        assert_eq!([Millis(since.0 - 1), since].map(next), [Some(since), Some(time("2027-10-25T07:00Z"))]);
+    }
 }

@@ -8,6 +8,7 @@ use chat::{BundlingPause, Incident, LeaderRecord, MessageId, Name, PageResult, R
 use super::channels::command::{CommandChannel, WaitingCommand};
 use super::dispatcher::Dispatch;
 use super::*;
+use crate::replica::testkit::leader_with_ntfy;
 
 const ROOM: AccountId = AccountId(500);
 const NOW: Millis = Millis(1_800_000_000_000);
@@ -249,4 +250,29 @@ fn a_room_is_not_checked_before_it_is_due() {
     let before = Millis(NOW.0 - 1);
     assert_eq!((lane.has_work_by(before), lane.wakeups.pop_due(before)), (false, None));
     assert_eq!((lane.has_work_by(NOW), lane.wakeups.pop_due(NOW)), (true, Some(ROOM)));
+}
+
+#[test]
+fn the_owner_is_told_once_and_only_if_a_target_is_skipped() {
+    let skip = chat::Skip { target: AccountId(9), person: None, cause: chat::SkipCause::Gone };
+    for (new_skips, concerned, told) in
+        [(vec![], vec![2], vec![2]), (vec![skip], vec![2], vec![2, 1]), (vec![skip], vec![1], vec![1])]
+    {
+        let work = DueWork { new_skips, owner: Some(AccountId(1)), ..work(2, &[1, 2], Vec::new()) };
+        let news = chat::ScheduleNews { concerned: accounts(concerned), ..Default::default() };
+        assert_eq!(crate::paging::schedule_changes::warn_of_skips(news, &work).concerned, accounts(told));
+    }
+}
+
+#[test]
+fn only_the_handoff_of_a_listed_room_waits_for_its_verdict() {
+    for (rooms, waits) in [(&["#ops"][..], true), (&[], false)] {
+        let (mut replica, _) = leader_with_ntfy(rooms);
+        let mut pager = Pager::default();
+        let requests = replica.requests_of(|cx| {
+            pager.follow_leadership(cx);
+            pager.review_duty(cx, ROOM, &mut work(2, &[1, 2], Vec::new()));
+        });
+        assert_eq!((matches!(requests[..], [Tag::Handoff(ROOM)]), pager.journal.is_writing(ROOM)), (waits, !waits));
+    }
 }

@@ -199,3 +199,41 @@ impl LeaderTask for PagingWatch {
         self.read_news(cx);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use chat::prelude::*;
+    use chat::{Answer, Quota};
+    use plainsong_consensus::Index;
+    use plainsong_testkit::MapStorage;
+
+    use super::*;
+    use crate::replica::testkit::leader_with_ntfy;
+
+    fn holds(is_held: bool) -> HeldRooms {
+        let mut state = MapStorage::new();
+        state.set_format(chat::NEWEST_FORMAT);
+        let lines = ["|1|ann", "ann#1|14|#ops"].into_iter().chain(is_held.then_some("ann#1|57|#ops|1h"));
+        for (index, line) in (1..).zip(lines) {
+            let command = Command::parse(line).expect("a command");
+            let Ok(_) = chat::apply(&mut state, index, Millis(0), false, &Quota::NONE, &command, &mut Vec::new());
+        }
+        state.read(reads::ReadReadiness { rooms: Vec::new(), now: Millis(0) }).expect("it is never refused").1
+    }
+
+    #[test]
+    fn without_a_listed_room_the_state_is_read_every_second_only_while_one_is_held() {
+        for (is_held, expected) in [(true, [1, 1, 1]), (false, [1, 0, 1])] {
+            let (mut replica, start) = leader_with_ntfy(&[]);
+            let mut watch = PagingWatch::new(start.at);
+            let reads = [Duration::ZERO, INTERVAL, IDLE_INTERVAL].map(|elapsed| {
+                replica.cx.now.at = start.at + elapsed;
+                let reads = replica.requests_of(|cx| watch.tick(cx)).len();
+                let answer = TaskReply::Answer(Answer::ReadReadiness((Vec::new(), holds(is_held))), Index(1));
+                replica.requests_of(|cx| watch.on_reply(cx, Purpose::Status, answer));
+                reads
+            });
+            assert_eq!(reads, expected);
+        }
+    }
+}

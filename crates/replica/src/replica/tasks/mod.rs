@@ -157,6 +157,17 @@ impl<T: LeaderTask> TaskRunner<T> {
     }
 }
 
+#[cfg(test)]
+impl super::Replica {
+    /// Lets `work` act as a task of this replica. Returns the tags of its reads and writes.
+    pub(crate) fn requests_of<Tag>(&mut self, work: impl FnOnce(&mut TaskContext<'_, Tag>)) -> Vec<Tag> {
+        let Self { cx, requests, clients, .. } = self;
+        let mut pending = BTreeMap::new();
+        work(&mut TaskContext { cx, requests, online: &clients.online, pending: &mut pending });
+        pending.into_values().collect()
+    }
+}
+
 /// A [`TaskRunner`] without the type of its task, so that all tasks fit into one list.
 pub(crate) trait AnyTask {
     fn on_applied(&mut self, effects: &[Effect], now: Instant);

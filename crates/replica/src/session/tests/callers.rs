@@ -1,5 +1,9 @@
 //! What `oncall` shows to members and to callers.
 
+use chat::limits::CALLABLE_ROOMS_MAX;
+use chat::prelude::*;
+use chat::{Duty, Millis, Name};
+
 use crate::session::testkit::World;
 
 /// Ann is on call in the private room `#ops`, which takes callers. The second connection is bob's, who is no member.
@@ -29,4 +33,27 @@ fn a_deleted_target_is_not_listed_because_its_name_can_be_taken_again() {
     assert!(world.say(0, "oncall|#ops").contains("\nthen|1|bob,ann\n"));
     world.say(1, "delete");
     assert!(world.say(0, "oncall|#ops").contains("\nthen|1|ann\n"));
+}
+
+#[test]
+fn the_list_of_rooms_that_take_callers_is_limited() {
+    let mut world = world();
+    for room in 0..CALLABLE_ROOMS_MAX {
+        world.say(0, &format!("join|#r{room}\nset|#r{room}|callers|anyone"));
+    }
+    assert!(world.say(1, "oncall").ends_with(&format!("|{CALLABLE_ROOMS_MAX}\n")));
+}
+
+#[test]
+fn a_replica_with_a_slow_clock_shows_the_order_of_the_last_handoff_unless_a_time_is_given() {
+    let mut world = world();
+    assert!(!world.say(0, "join|#ops|bob\noverride|#ops|bob|1970-01-02T00:00Z|1h").contains("err|"));
+    let handoff = Millis::parse_typed("1970-01-02").expect("a day");
+    world.replica.now = Millis(handoff.0 - 1_000);
+    let storage = &mut world.replica.storage;
+    let Ok(Some(room)) = storage.account_id(&Name::from_stored("#ops")) else { panic!("it exists") };
+    let Ok(duty) = storage.duty(room);
+    let Ok(()) = storage.set_duty(room, &Duty { changed: handoff, ..duty });
+    assert!(world.say(0, "oncall|#ops").contains("oncall|bob|0\n"));
+    assert!(world.say(0, "oncall|#ops|1970-01-01T23:59:59Z").contains("oncall|ann|0\n"));
 }

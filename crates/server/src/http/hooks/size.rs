@@ -31,3 +31,15 @@ pub fn has_too_many_values(body: &str) -> bool {
     let form = if is_json { None } else { form_urlencoded::parse(body.as_bytes()).find(|(name, _)| name == "payload") };
     weigh(body) > WEIGHT_MAX || form.is_some_and(|(_, payload)| weigh(&payload) > WEIGHT_MAX)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_field_payload_counts_in_a_form_but_not_in_a_json_string() {
+        let fields = format!("a=b&payload={}", "%2C".repeat(WEIGHT_MAX));
+        assert!(has_too_many_values(&fields));
+        assert!(!has_too_many_values(&format!(r#"{{"url": "{fields}"}}"#)));
+    }
+}

@@ -307,3 +307,24 @@ impl Console {
         self.submit_as(answer.request(), PendingRequest::Answer(Box::new(answer)), now);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_record_forgets_only_the_oldest_incidents() {
+        let ids = || (1..=SHOWN_MAX as u64 + 1).map(MessageId);
+        let mut incidents = ShownIncidents::default();
+        for id in ids() {
+            incidents.add(id);
+            incidents.begin_line();
+        }
+        assert_eq!(incidents.seen(), ids().skip(1).collect());
+        for id in ids() {
+            assert_eq!(["info", "error"].map(|severity| incidents.set_severity(id, severity)), [false, true]);
+        }
+        assert!(incidents.severities.keys().copied().eq(ids().skip(1)));
+        assert_eq!(incidents.replaced.len(), SHOWN_MAX);
+    }
+}

@@ -179,6 +179,12 @@ fn a_replica_that_was_not_heard_since_a_restart_has_no_lag_but_one_with_a_new_di
         cluster.record_reports(reports);
         assert_eq!(lags(&cluster), [0, 0, lag]);
     }
+    let mut cluster = cluster(Some(1), now);
+    let mut reports = cluster.all_reports(Index(0));
+    reports[0].applied = Index(40);
+    cluster.record_reports(reports);
+    cluster.set_status(node_status(None), now);
+    assert_eq!(super::status(&cluster, Index(0), now).replicas[1].lag, 40, "it knows its own position");
 }
 
 #[test]

@@ -229,9 +229,11 @@ fn a_flood_of_mentions_or_followed_replies_hides_none_in_another_room() {
     for is_thread in [false, true] {
         let mut leader = Leader::new();
         leader.state.set_format(Feature::Followers.format());
-        leader.apply("ann#2|14|#noise");
-        leader.apply("bob#3|14|#noise");
-        let [help, noise] = ["#ops", "#noise"].map(|room| {
+        for member in ["ann#2", "bob#3", "cyd#4"] {
+            leader.apply(&format!("{member}|14|#quiet"));
+        }
+        // The flooded room is the older one, and so is looked at first.
+        let [help, noise] = ["#quiet", "#ops"].map(|room| {
             let root = leader.apply(&format!("ann#2|5|{room}|root"));
             leader.apply(&format!("bob#3|26|{room}|{root}|me too"));
             if is_thread { format!("26|{room}|{root}") } else { format!("&bob|5|{room}") }
@@ -239,12 +241,12 @@ fn a_flood_of_mentions_or_followed_replies_hides_none_in_another_room() {
         leader.run(60);
         leader.apply(&format!("cyd#4|{help}|help"));
         for _ in 0..20 {
-            _ = leader.apply("cyd#4|5|#ops|other talk");
+            _ = leader.apply("cyd#4|5|#quiet|other talk");
         }
         for _ in 0..1_100 {
             _ = leader.apply(&format!("ann#2|{noise}|noise"));
         }
-        assert_eq!(leader.run(5), ["2 #ops help 1", "2 #noise noise 1000"], "{is_thread}");
+        assert_eq!(leader.run(5), ["2 #ops noise 1000", "2 #quiet help 1"], "{is_thread}");
     }
 }
 

@@ -17,6 +17,8 @@ mod pushover;
 mod queue;
 mod service;
 mod signer;
+#[cfg(test)]
+mod tests;
 pub(super) mod web_push;
 
 use std::time::{Duration, Instant};

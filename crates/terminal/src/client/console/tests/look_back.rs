@@ -226,3 +226,57 @@ fn a_timeline_has_its_replies_in_order_and_names_its_gaps() {
     let shown = "cy replied: on it\n  2026-12-16 03:05:00  page to bob failed: it timed out\n7 events from the middle";
     assert!(text.contains(shown), "{text:?}");
 }
+
+#[test]
+fn a_snooze_is_ended_also_for_an_incident_that_has_worsened() {
+    let mut alice = with_two_warnings();
+    alice.types("/ack 1 2 off flaps");
+    alice.sees_event("#ops", "severity|bob|2|critical|4");
+    assert_eq!(alice.types("\r"), ["acknowledge|1,2|0|flaps"]);
+}
+
+#[test]
+fn a_list_without_details_changes_no_severity_and_one_without_a_severity_makes_it_unrated() {
+    let mut alice = with_two_warnings();
+    let list = ["incident|1|#ops|triggered||full", "incident_details|1||||"];
+    alice.receives(&Event::Connected { replica: 2, server: "a:2".to_owned(), again: true });
+    assert!(!alice.answers("incidents||details", &list[..1], "incidents|1").contains("incident 1"));
+    alice.types("/resolve all\r");
+    assert!(alice.receives_reply(&list, OkLine::Later("incidents|1")).contains("which has become unrated"));
+}
+
+#[test]
+fn an_answer_to_a_room_without_such_incidents_says_only_that() {
+    for (command, state) in [("/resolve all\r", "unresolved"), ("/ack all\r", "triggered")] {
+        let mut alice = with_two_warnings();
+        alice.types(command);
+        let text = alice.is_answered(OkLine::Later("incidents|0"));
+        assert!(text.contains(&format!("no incident in #ops is {state}")) && !text.contains("0 incidents"), "{text:?}");
+    }
+}
+
+#[test]
+fn a_refusal_ends_an_answer_and_says_what_was_done_before_it() {
+    let mut alice = TestUser::logged_in();
+    let too_long = || chat::Reply::err(ErrCode::TooLong);
+    alice.types("/resolve 52\r");
+    let text = alice.is_answered(too_long());
+    assert!(text.contains("error: ") && !text.contains("resolved") && alice.types("").is_empty(), "{text:?}");
+    alice.types("/resolve 52 53\r");
+    alice.is_answered(too_long());
+    alice.answers("resolve|52", &[], "resolve|1");
+    alice.types("");
+    assert!(alice.is_answered(too_long()).contains("; you resolved 1 incident\n"));
+}
+
+#[test]
+fn only_an_acknowledgement_that_has_matched_has_its_expiry_looked_up() {
+    for (command, result, lookups) in
+        [("/ack 52\r", "acknowledge|1", 1), ("/ack 52\r", "acknowledge|0", 0), ("/resolve 52\r", "resolve|1", 0)]
+    {
+        let mut alice = TestUser::logged_in();
+        alice.types(command);
+        alice.is_answered(OkLine::Later(result));
+        assert_eq!(alice.types("").len(), lookups, "{result}");
+    }
+}

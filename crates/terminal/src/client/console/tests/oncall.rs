@@ -284,3 +284,14 @@ fn only_a_tested_topic_needs_a_confirmation_to_be_replaced() {
         );
     }
 }
+
+#[test]
+fn a_second_doubtful_page_does_not_replace_the_question_about_the_first() {
+    let mut alice = TestUser::logged_in();
+    alice.opens_ops();
+    alice.types("/page #4711 is down\r");
+    alice.types("/page #4712 is down\r");
+    alice.is_answered(chat::Reply::err(ErrCode::NoSuchRoom));
+    let text = alice.is_answered(chat::Reply::err(ErrCode::NoSuchRoom));
+    assert!(text.contains("not sent, because another question is open: /page #4712 is down"), "{text:?}");
+}

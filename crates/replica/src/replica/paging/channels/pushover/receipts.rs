@@ -157,3 +157,32 @@ impl Receipts {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use chat::{ContactMethod, PhoneKey, ServiceId};
+
+    use super::*;
+    use crate::replica::paging::channels::tests::test_page;
+
+    fn status(id: u64, receipt: &str) -> RingingStatus {
+        let page = test_page(ContactMethod::Pushover);
+        let ringing = RingingPage { page, sender: 1, receipt: ServiceId::parse(receipt) };
+        RingingStatus { id, ringing, awaited: ServiceId::parse("user"), late: None }
+    }
+
+    #[test]
+    fn a_page_under_a_new_id_waits_only_for_the_poll_of_its_own_receipt() {
+        for (is_polled, receipt, followed) in [(true, "a", &[1][..]), (true, "b", &[1, 2]), (false, "a", &[2])] {
+            let now = Instant::now();
+            let mut receipts = Receipts::default();
+            receipts.follow(vec![status(1, "a")], now);
+            if is_polled {
+                let signer = Signer { key: PhoneKey([1; 16]), cluster: None };
+                assert_eq!(receipts.take_due(&signer, now + PUSHOVER_PAUSE).len(), 1);
+            }
+            receipts.follow(vec![status(2, receipt)], now);
+            assert_eq!(Vec::from_iter(receipts.0.into_keys()), followed);
+        }
+    }
+}
