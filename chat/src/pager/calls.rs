@@ -11,8 +11,7 @@ use crate::requests::rooms::membership;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, ErrCode, Feature, Mentions, MessageId, Millis, Outcome, Principal, Room, Row, Storage, Text,
-    TriggerResult,
+    AccountId, ErrCode, Mentions, MessageId, Millis, Outcome, Principal, Room, Row, Storage, Text, TriggerResult,
 };
 
 const HOUR_MILLIS: u64 = 60 * 60 * 1_000;

@@ -5,9 +5,7 @@ use super::incidents::events::register_room;
 use super::incidents::retention;
 use super::notices::Loss;
 use crate::rules::context::ApplyContext;
-use crate::{
-    AccountId, Contact, ContactState, Delivery, Feature, MessageId, Name, Room, RoomMember, ServiceId, Storage,
-};
+use crate::{AccountId, Contact, ContactState, Delivery, MessageId, Name, Room, RoomMember, ServiceId, Storage};
 
 pub(crate) use super::callers::takes_callers;
 pub(crate) use super::schedule::questions::record as after_on_call_mention;

@@ -37,7 +37,7 @@ pub(crate) fn resolve<'a, S: Storage>(
     let meaning = account.map(|(_, id)| Meaning::Account(id));
     let Some(viewer) = viewer else { return Ok(meaning) };
     if let Some((name, id)) = account
-        && (Some(id) == room || is_active_person(storage, name, id)?)
+        && is_active_person(storage, name, id)?
     {
         return Ok(meaning);
     }

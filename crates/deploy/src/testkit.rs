@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use plainsong_command::shell::Shell;
 use plainsong_command::shell::template::ReplicaLocation;
 use plainsong_consensus::{Batch, Body, ClusterId, Entry, Format, Founding, Index, Mode, ReplicaId, Term};
-use plainsong_replica::machine::{MachineStorage as _, apply};
+use plainsong_replica::machine::apply;
 use plainsong_server::config::{Config, ReplicaConfig};
 use tempfile::TempDir;
 

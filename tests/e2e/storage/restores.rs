@@ -4,8 +4,10 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Instant;
 
 use drill::{Cluster, ClusterOptions, Host, wait_until};
+use plainsong_deploy::backup::missing::FETCHED_WITHIN;
 
 use super::forgetting::{await_all_forgotten, files_with};
 use crate::messaging::web::{basic, post, web};
@@ -206,6 +208,10 @@ fn a_damaged_file_is_reported_before_any_change_and_the_rest_is_restored() {
     assert_eq!(files_with(&cluster.data_dir(1).join("files"), "bytes of zz").len(), 1);
     let again = says(&cluster, 0, &["backup", "--to", &format!("{backup}-2")]);
     assert!(again.contains("but not these files"), "{again}");
+    resume(&mut cluster);
+    let began = Instant::now();
+    back_up(&cluster, "backup-3");
+    assert!(began.elapsed() >= FETCHED_WITHIN, "a replica that serves gets the time to fetch the file");
 }
 
 /// Checks that no replica shows the messages from `abandoned` on, and that the logs are sound and are still compacted.

@@ -172,6 +172,9 @@ fn an_unseen_trigger_counts_against_its_time_if_it_arrives_over_two_minutes_afte
         (Hook, "fire 0 @40, ok 1000 @50, ok 130000 @5, fire 130001 @10", "fire"),
         // Without a later recovery, nothing shows that the clock was set back.
         (Hook, "fire 0 @40, resolve 1, fire 2 @10, fire 3 @40 h2", "fire"),
+        // A recovery that has waited in a stalled host may be from before the clock was set back.
+        (Hook, "fire 200000 @10, ok 0 @20 >200001", "ignore"),
+        (Hook, "fire 200000 @10, ok 0 @20 >200001 old", "accept"),
         // From then on, the new times count, and the copies of the old ones do nothing.
         (Hook, &format!("{set_back}, ok 122000 @50 h2"), "ignore"),
         (Hook, &format!("{set_back}, fire 122000 @40 h2 worse"), "ignore"),

@@ -149,9 +149,7 @@ fn before_format_20_a_suspension_leaves_invitations_and_tells_nothing_of_keys() 
 
 #[test]
 fn an_invitation_that_was_used_twice_is_recorded_once() {
-    let [once, twice] = ["dan#4|49|10", "dan#4|49|10, dan#4|49|10"].map(|uses| {
-        let world = play(&format!("{INVITED}, {uses}"));
-        access(&world, "dan", None).map(|lines| lines.len())
-    });
-    assert_eq!((once, twice), (Ok(1), Ok(1)));
+    let world = play(&format!("{INVITED}, dan#4|49|10, dan#4|49|10"));
+    let used = crate::requests::admin::leavers::used_invitations(&world.state, AccountId(4));
+    assert_eq!(used.map(|links| links.len()), Ok(1));
 }

@@ -112,11 +112,13 @@ fn the_details_of_a_thread_name_no_reply_that_the_reader_has_erased() {
 }
 
 #[test]
-fn the_details_of_a_long_thread_have_its_newest_reply() {
-    let world = world("#ops", &[6; THREAD_WALK_MAX + 5]);
+fn the_details_of_a_long_thread_have_the_newest_reply_that_the_reader_has_not_erased() {
+    let mut world = world("bob", &[6; THREAD_WALK_MAX + 5]);
+    let last = world.index;
+    world.say(&format!("bob#2|8|{last}"));
     let query = reads::CountReplies { account: AccountId(BOB), ids: vec![MessageId(6)], with_details: true };
     let details = world.state.read(query).expect("it is allowed").0.remove(0).details.expect("they were asked for");
-    assert_eq!(details.newest.map(|(id, _)| id.0), Some(world.index));
+    assert_eq!(details.newest.map(|(id, _)| id.0), Some(last - 1));
 }
 
 fn top_level(world: &World, page: HistoryPage<MessageId>, limit: usize) -> (Vec<u64>, Option<u64>) {

@@ -255,7 +255,9 @@ mod tests {
     fn the_messages_of_the_pager_and_those_that_nobody_has_are_left_out() {
         let reminded = ["ann#2|5|#ops|x", "ann#2|77|4|1", "|tell|2"];
         assert_eq!(ids(&inventory(&reminded, END)), [4]);
-        assert_eq!(ids(&inventory(&["|1|bob", "bob#4|5|bob|x", "bob#4|4"], END)), [0; 0]);
+        // The deletion of an account leaves most of its messages to later entries.
+        let deleted = [&["|1|bob"][..], &["bob#4|5|bob|x"; 2_000], &["bob#4|4"]].concat();
+        assert_eq!(ids(&inventory(&deleted, END)), [0; 0]);
     }
 
     #[test]

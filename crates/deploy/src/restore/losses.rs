@@ -100,7 +100,7 @@ impl Losses {
     fn add(&mut self, kind: Kind, name: Option<&str>) {
         let (count, names) = self.0.entry(kind).or_default();
         *count += 1;
-        names.extend(name.filter(|name| !names.contains(*name)).map(str::to_owned));
+        names.extend(name.map(str::to_owned));
     }
 
     /// Adds those of another replica, which are mostly the same.

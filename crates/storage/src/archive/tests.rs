@@ -201,6 +201,8 @@ fn the_files_of_a_history_that_the_log_contradicts_are_set_aside() {
 #[test]
 fn only_the_files_that_overlap_the_log_are_compared_with_it() {
     let old = three_files();
+    let behind = log_of(entries(1, 500));
+    assert_eq!(set_aside_contradicting(behind.path(), old.path()).expect("it reads"), None);
     // As after a restore to entry 400, whose log does not reach the last file yet.
     let after = entries(401, 500).into_iter().map(|entry| Entry { time: entry.time + 1, ..entry });
     let data = log_of(entries(1, 400).into_iter().chain(after).collect());

@@ -202,7 +202,6 @@ impl LeaderTask for PagingWatch {
 
 #[cfg(test)]
 mod tests {
-    use chat::prelude::*;
     use chat::{Answer, Quota};
     use plainsong_consensus::Index;
     use plainsong_testkit::MapStorage;

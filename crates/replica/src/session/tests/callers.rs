@@ -55,5 +55,5 @@ fn a_replica_with_a_slow_clock_shows_the_order_of_the_last_handoff_unless_a_time
     let Ok(duty) = storage.duty(room);
     let Ok(()) = storage.set_duty(room, &Duty { changed: handoff, ..duty });
     assert!(world.say(0, "oncall|#ops").contains("oncall|bob|0\n"));
-    assert!(world.say(0, "oncall|#ops|1970-01-01T23:59:59Z").contains("oncall|ann|0\n"));
+    assert!(!world.say(0, "oncall|#ops|1970-01-01T23:59:59Z").contains("oncall|bob|"));
 }

@@ -76,7 +76,7 @@ pub async fn device(ctx: HandlerContext, owner: DeviceOwner, request: DeviceRequ
         ctx.room().await?;
     }
     let devices = ctx.read(reads::ListDevices { account: owner.principal.id }).await?;
-    let now = if devices.lingering.is_empty() { Millis(0) } else { ctx.now().await? };
+    let now = ctx.now().await?;
     match request {
         DeviceRequest::List => Ok(ctx.done(print(&ctx, &listed(&devices, &owner, &services.methods, now)))),
         DeviceRequest::Label { label, is_suggestion } => {
