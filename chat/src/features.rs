@@ -227,7 +227,7 @@ features! {
     Statuses = 20,
     /// The outcome of a tap says what it has not silenced.
     TapResults = 20,
-    /// An incident records which answers were snoozes or hand-overs, and when it was released within a hold.
+    /// An incident records which answers were snoozes or hand-overs, and when a hold released it.
     TimelineDetails = 20,
     /// A room that is no longer listed is a problem at once, so its failed pages are not recorded.
     DroppedRooms = 20,
@@ -251,6 +251,8 @@ features! {
     UnchangedSettings = 20,
     /// A person can mention whoever is on call, and the members of a room. A handoff links the unanswered questions.
     TeamMentions = 20,
+    /// The messages that a device may show are recorded before they are pushed.
+    ShownPushes = 20,
 }
 
 #[cfg(test)]

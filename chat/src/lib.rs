@@ -123,6 +123,7 @@ pub use requests::threads::followers::FollowRequest;
 pub use requests::tickets::devices::{DeviceId, DeviceRequest, LabelChange};
 pub use requests::tickets::lingering::{FormerTicket, LingeringSignOut};
 pub use requests::tickets::push::{PushChange, PushRequest, Pushed};
+pub use requests::tickets::shown_pushes::ShownPushes;
 pub use requests::typing::{Audience, TypingNotice};
 pub use requests::unread_marks::UnreadRequest;
 pub use requests::{Parsed, Request};

@@ -309,6 +309,9 @@ pub const MEMBER_TEST_PAGES_MAX: u64 = 60;
 /// The maximum number of test pages in a day to the phones of all other accounts.
 pub const OTHER_TEST_PAGES_MAX: u64 = 20;
 
+/// The most messages that are recorded as shown by one Web Push subscription. A further one replaces the oldest.
+pub const SHOWN_PUSHES_MAX: usize = 100;
+
 /// The maximum number of ringing Pushover pages in the state. A further one replaces the oldest.
 pub const RINGING_PAGES_MAX: usize = 256;
 

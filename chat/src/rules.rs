@@ -131,6 +131,7 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
         Command::FirstAdminLink(hash) => entry.create_first_admin_link(storage, *hash)?,
         Command::Import(record) => import::apply(storage, record, entry)?,
         Command::Pushed(pushed) => pushed.apply(storage, entry)?,
+        Command::ShownPushes(shown) => shown.apply(storage, index)?,
         Command::Paging(record) => record.apply(storage, entry)?,
         Command::Phone(record) => record.apply(storage, entry)?,
         Command::Tell(account) => entry.send_pager_message(storage, *account)?,

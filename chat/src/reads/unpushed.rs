@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::alerts::{Alerts, alerts, name_of_active};
 use crate::requests::choices::level_in;
+use crate::requests::tickets::shown_pushes::{self, ShownPush};
 use crate::{
     AccountId, Level, Message, MessageId, Millis, Name, Pause, PushKey, Storage, Subscribed, Subscription,
     SubscriptionId,
@@ -38,7 +39,7 @@ pub struct Unpushed {
     /// For each removed message in [`PushProgress::taken_back`], the number of unread messages left in its chat that
     /// alert the account. `None` if the account has read the message, or has left its room.
     pub taken_back: BTreeMap<MessageId, Option<u64>>,
-    /// The unread messages that the last Web Push notifications of earlier leaders may have shown.
+    /// The messages that the device may show, as earlier leaders have recorded. Those that are gone are also in `taken_back`.
     pub earlier: Vec<EarlierPush>,
     /// When the account wants no notifications.
     pub pause: Pause,
@@ -66,8 +67,7 @@ pub struct UnpushedChat {
     pub is_urgent: bool,
 }
 
-/// A message that an earlier leader's last notification about a chat may have shown. The log records only the id up to which a subscription
-/// needs no more notifications, so there are two candidates: the newest mention and the newest message up to that id.
+/// A message that an earlier leader has pushed, or was about to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EarlierPush {
     /// The chat's id: that of the room, or for a direct chat that of the first account that ever had the other person's name.
@@ -105,7 +105,18 @@ pub(super) fn unpushed<S: Storage>(
     };
     let Some(name) = name_of_active(storage, account)? else { return Ok(Some(found)) };
     let alerts = alerts(storage, (account, &name), MessageId(id.0), all)?;
-    for (message, chat) in &sent.taken_back {
+    let mut taken_back = sent.taken_back.clone();
+    if sent.wants_earlier {
+        for ShownPush { id, chat, from, time } in shown_pushes::read(storage, &found.subscription)? {
+            let Some((chat_name, from)) = storage.name_of(chat)?.zip(storage.name_of(from)?) else { continue };
+            let mailbox = if chat_name.is_room() { chat } else { account };
+            if storage.message_in_mailbox(mailbox, id)?.is_none() {
+                taken_back.insert(id, chat);
+            }
+            found.earlier.push(EarlierPush { chat, chat_name, id, from, time });
+        }
+    }
+    for (message, chat) in &taken_back {
         let left = alerts.iter().find(|alerts| alerts.chat == *chat).map_or(0, |alerts| alerts.ids.len() as u64);
         found.taken_back.insert(*message, is_unread(storage, account, *chat, *message)?.then_some(left));
     }
@@ -114,15 +125,9 @@ pub(super) fn unpushed<S: Storage>(
         let pushed = sent.chats.get(&chat).map_or(all, |pushed| all.max(*pushed));
         found.chats.push(name.clone());
         found.badge += count;
-        let (settled, fresh) = ids.split_at(ids.partition_point(|id| *id <= pushed));
-        let (settled_mentions, fresh_mentions) = mentions.split_at(mentions.partition_point(|id| *id <= pushed));
+        let fresh = &ids[ids.partition_point(|id| *id <= pushed)..];
+        let fresh_mentions = &mentions[mentions.partition_point(|id| *id <= pushed)..];
         let message = |id: Option<&MessageId>| id.map_or(Ok(None), |id| storage.message_in_mailbox(mailbox, *id));
-        if sent.wants_earlier {
-            for candidate in BTreeSet::from([settled.last(), settled_mentions.last()]) {
-                let Some(Message { id, from, time, .. }) = message(candidate)? else { continue };
-                found.earlier.push(EarlierPush { chat, chat_name: name.clone(), id, from, time });
-            }
-        }
         let Some(newest) = message(fresh.last())? else { continue };
         // The oldest message and the newest mention are often the newest message.
         let other =

@@ -3,6 +3,7 @@
 pub(crate) mod devices;
 pub(crate) mod lingering;
 pub(crate) mod push;
+pub(crate) mod shown_pushes;
 
 use super::arguments::{BadArguments, pair};
 use super::{Op, OpKind, ReplyShape, Request};

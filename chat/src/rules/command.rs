@@ -45,7 +45,7 @@ use crate::types::import::IMPORT;
 use crate::{
     AccountChange, AccountId, AgreedTime, Change, CompanyEntry, Erasure, File, IdRange, ImportRecord, Key, LeaderEntry,
     Mentions, MessageExtras, MessageId, MessageIds, Millis, Name, OnCallMention, PasswordFingerprint, PasswordHash,
-    PhoneEntry, Pushed, ReadMark, Redemption, SubscriptionId, Text, TicketHash, split_field,
+    PhoneEntry, Pushed, ReadMark, Redemption, ShownPushes, SubscriptionId, Text, TicketHash, split_field,
 };
 
 /// Replaces the principal in an operator's command. No principal equals it, because it has no `#`.
@@ -54,6 +54,8 @@ const OPERATOR_WORD: &str = "operator";
 /// The op of [`Command::Forget`].
 const FORGET: &str = "forget";
 /// The op of [`Command::Tell`].
+const SHOWN: &str = "shown";
+const CLEARED: &str = "cleared";
 const TELL: &str = "tell";
 /// The op of [`Command::RevokeLinks`].
 const REVOKE_LINKS: &str = "revoke-links";
@@ -124,6 +126,8 @@ pub enum Command {
     ActivityRecord { activity_kind: ActivityKind, accounts: Vec<(AccountId, u64)> },
     /// Records up to which message the leader has sent Web Push notifications to each subscription.
     Pushed(Pushed),
+    /// Records which messages the devices of subscriptions may show.
+    ShownPushes(ShownPushes),
     /// Records what the leader's pager has done, such as paging an account.
     Paging(LeaderEntry),
     /// Records what has become of a page to a phone.
@@ -174,6 +178,7 @@ impl fmt::Display for Command {
             | Command::Mark { .. }
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
+            | Command::ShownPushes(_)
             | Command::Forget
             | Command::RevokeLinks
             | Command::FirstAdminLink(_)
@@ -299,6 +304,10 @@ impl Command {
             }
             PhoneEntry::OP => Command::Phone(Box::new(PhoneEntry::read(args)?)),
             "pushed" => Command::Pushed(Pushed(parse_pairs(args, SubscriptionId, MessageId)?)),
+            SHOWN | CLEARED => {
+                let pushes = parse_pairs(args, SubscriptionId, MessageId)?;
+                Command::ShownPushes(ShownPushes { is_shown: op == SHOWN, pushes })
+            }
             _ => match ActivityKind::from_token(op) {
                 Some(activity_kind) => {
                     Command::ActivityRecord { activity_kind, accounts: parse_pairs(args, AccountId, identity)? }
@@ -328,6 +337,7 @@ impl Command {
             | Command::Mark { .. }
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
+            | Command::ShownPushes(_)
             | Command::Forget
             | Command::RevokeLinks
             | Command::FirstAdminLink(_)
@@ -373,6 +383,7 @@ impl Command {
             | Command::Mark { .. }
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
+            | Command::ShownPushes(_)
             | Command::Forget
             | Command::RevokeLinks
             | Command::FirstAdminLink(_)
@@ -464,6 +475,9 @@ impl Command {
                 write_pairs(out, activity_kind.as_str(), accounts, |(id, value)| (id.0, *value))
             }
             Command::Pushed(pushed) => write_pairs(out, "pushed", &pushed.0, |(id, message)| (id.0, message.0)),
+            Command::ShownPushes(ShownPushes { is_shown, pushes }) => {
+                write_pairs(out, if *is_shown { SHOWN } else { CLEARED }, pushes, |(id, message)| (id.0, message.0))
+            }
             Command::Paging(record) => record.write(out),
             Command::Phone(record) => record.write(out),
             Command::Tell(account) => write!(out, "{TELL}|{account}"),

@@ -235,6 +235,7 @@ pub fn word(what: &SessionOp) -> &'static str {
             Command::Mark { .. }
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
+            | Command::ShownPushes(_)
             | Command::Forget
             | Command::RevokeLinks
             | Command::FirstAdminLink(_)

@@ -152,7 +152,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
                 ChangeKind::Ticket => EntryKind::Ticket,
             },
             Command::Redeem(_) | Command::Company(_) => EntryKind::Admin,
-            Command::Pushed(_) => EntryKind::Push,
+            Command::Pushed(_) | Command::ShownPushes(_) => EntryKind::Push,
             Command::Paging(_) | Command::Phone(_) => EntryKind::Oncall,
             Command::Mark { .. } => EntryKind::Mark,
             Command::ActivityRecord { .. } => EntryKind::Notice,
@@ -182,6 +182,7 @@ fn concerns(command: &Command, account: &Name) -> bool {
         | Command::Mark { .. }
         | Command::ActivityRecord { .. }
         | Command::Pushed(_)
+        | Command::ShownPushes(_)
         | Command::Forget
         | Command::RevokeLinks
         | Command::FirstAdminLink(_)

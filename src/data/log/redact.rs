@@ -78,6 +78,7 @@ fn ends_with_secret(command: &Command) -> bool {
         | Command::Mark { .. }
         | Command::ActivityRecord { .. }
         | Command::Pushed(_)
+        | Command::ShownPushes(_)
         | Command::Forget
         | Command::RevokeLinks
         | Command::Paging(_)

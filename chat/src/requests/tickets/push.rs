@@ -9,6 +9,7 @@
 
 use std::fmt::{self, Write};
 
+use super::shown_pushes;
 use crate::pager::chat_changes;
 use crate::requests::arguments::BadArguments;
 use crate::requests::numbers::PUSH as PUSHES;
@@ -136,11 +137,11 @@ fn subscribe<S: Storage>(
         return before.map_or(Ok(()), |before| unsubscribe(storage, entry, &before));
     };
     if let Some(before) = &before {
-        storage.set_subscription(before, false)?;
+        remove(storage, before)?;
     }
     for other in storage.subscriptions(Subscribed::Endpoint(device.url()))? {
         if other.account == account {
-            storage.set_subscription(&other, false)?;
+            remove(storage, &other)?;
         } else {
             unsubscribe(storage, entry, &other)?;
         }
@@ -162,13 +163,18 @@ pub(crate) fn remove_orphaned_subscriptions<S: Storage>(
     storage.subscriptions(Subscribed::Orphans(account))?.iter().try_for_each(|one| unsubscribe(storage, entry, one))
 }
 
+fn remove<S: Storage>(storage: &mut S, subscription: &Subscription) -> Result<(), S::Error> {
+    shown_pushes::remove(storage, subscription)?;
+    storage.set_subscription(subscription, false)
+}
+
 /// Removes a subscription that no other one replaces.
 fn unsubscribe<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     subscription: &Subscription,
 ) -> Result<(), S::Error> {
-    storage.set_subscription(subscription, false)?;
+    remove(storage, subscription)?;
     if storage.subscriptions(Subscribed::Account(subscription.account))?.is_empty() {
         chat_changes::after_last_subscription(storage, entry, subscription.account)?;
     }

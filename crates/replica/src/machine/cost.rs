@@ -53,6 +53,7 @@ pub fn affected_messages_max<S: MachineStorage>(storage: &S, entry: &Entry) -> R
         Some(Command::Phone(entry)) => entry.rows() as u64,
         Some(Command::Tell(_)) => chat::limits::SAVED_MAX as u64,
         Some(Command::Pushed(pushed)) => pushed.0.len() as u64,
+        Some(Command::ShownPushes(shown)) => shown.pushes.len() as u64,
         Some(Command::Mark { marks, reads }) => {
             let mut sum = reads.len() as u64;
             for (account, ranges) in &marks {

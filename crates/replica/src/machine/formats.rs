@@ -45,6 +45,7 @@ fn required_feature(command: &Command) -> Option<Feature> {
     match command {
         Command::Change { change, .. } => change.feature(),
         Command::Tell(_) => Some(Feature::PagerMessages),
+        Command::ShownPushes(_) => Some(Feature::ShownPushes),
         Command::Send { context, .. } if !context.on_call.is_empty() => Some(Feature::TeamMentions),
         _ => None,
     }

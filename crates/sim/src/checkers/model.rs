@@ -426,7 +426,10 @@ impl Model {
             self.record_logins(index, pairs);
             return Ok(Expected::Noted);
         }
-        if ["|called|", "|back|", "|used|", "|forget"].iter().any(|begin| command.starts_with(begin)) {
+        if ["|called|", "|back|", "|used|", "|forget", "|shown|", "|cleared|"]
+            .iter()
+            .any(|begin| command.starts_with(begin))
+        {
             return Ok(Expected::Noted);
         }
         if let Some(now) = command.strip_prefix("|expire|") {

@@ -24,13 +24,15 @@ pub mod test_notifications;
 
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Effect, Millis};
+use chat::{AccountId, Answer, Effect, Feature, Millis};
+use plainsong_consensus::Index;
 
+use crate::machine::format_of;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
 use away::AwayCommandResult;
-use pushes::{PushEnd, Subscriber};
+use pushes::{OutgoingPush, PushEnd, Subscriber};
 use schedule::{AnsweredAt, Check, Lane};
 use scheduler::{Notification, Scheduler};
 
@@ -38,49 +40,72 @@ use scheduler::{Notification, Scheduler};
 #[derive(Debug)]
 pub(crate) struct Notifier(Scheduler);
 
+/// What a reply belongs to.
+#[derive(Debug)]
+pub(crate) enum Tag {
+    Check(Check),
+    /// The push that waits for its entry.
+    Push(Box<OutgoingPush>),
+}
+
 impl Notifier {
     /// Creates the task. The arguments are the delays before the away command runs and before a push is sent, if those are configured.
     pub fn new(away: Option<Duration>, push: Option<Duration>, now: Instant) -> Self {
         Self(Scheduler::new(away, push, now))
     }
 
-    pub fn on_command_ended(&mut self, cx: &mut TaskContext<'_, Check>, account: AccountId, result: AwayCommandResult) {
+    pub fn on_command_ended(&mut self, cx: &mut TaskContext<'_, Tag>, account: AccountId, result: AwayCommandResult) {
         if let Some(entry) = self.0.on_command_ended(account, result, cx.now.at) {
             cx.write_unawaited(&entry);
         }
     }
 
-    pub fn on_push_ended(&mut self, cx: &mut TaskContext<'_, Check>, subscriber: Subscriber, end: PushEnd) {
+    pub fn on_push_ended(&mut self, cx: &mut TaskContext<'_, Tag>, subscriber: Subscriber, end: PushEnd) {
         self.0.on_push_ended(subscriber, end, cx.now.at);
         self.follow_leadership(cx);
         self.send_checks(cx);
     }
 
-    fn follow_leadership(&mut self, cx: &mut TaskContext<'_, Check>) {
+    fn on_answer(&mut self, cx: &mut TaskContext<'_, Tag>, check: Check, answer: Answer, applied: Index) {
+        let at =
+            AnsweredAt { applied, newest: cx.message_id_at(applied), now: cx.now.at, wall: Millis(cx.agreed_time()) };
+        match self.0.on_answer(check, answer, at) {
+            Some(Notification::AwayCommand(unread)) => cx.act(Action::RunAwayCommand(unread)),
+            Some(Notification::Push(push)) => {
+                match push.entry().filter(|_| cx.formats.allowed >= format_of(Feature::ShownPushes)) {
+                    Some(entry) => cx.write(Tag::Push(push), &entry),
+                    None => cx.act(Action::Push(push)),
+                }
+            }
+            None => {}
+        }
+    }
+
+    fn follow_leadership(&mut self, cx: &mut TaskContext<'_, Tag>) {
         let leads = cx.is_active_leader();
         self.0.enable(leads && self.0.away.is_some(), leads, cx.now.at);
     }
 
-    fn send_checks(&mut self, cx: &mut TaskContext<'_, Check>) {
+    fn send_checks(&mut self, cx: &mut TaskContext<'_, Tag>) {
         while let Some((check, query)) = self.0.next_check(cx.now.at, |index| cx.message_id_at(index)) {
             // A majority confirms the read before a notification. A new leader then knows what its predecessor has sent, and one that was
             // replaced sends nothing.
             let may_notify = matches!(check, Check::Unread(_) | Check::Unpushed(_));
             let consistency = if may_notify { Consistency::Linearizable } else { Consistency::Local };
             let user = if check.lane() == Lane::Pushes { User::Pushes } else { User::Replica };
-            cx.read(check, query, consistency, user);
+            cx.read(Tag::Check(check), query, consistency, user);
         }
     }
 }
 
 impl LeaderTask for Notifier {
-    type Tag = Check;
+    type Tag = Tag;
 
     fn on_applied(&mut self, effect: &Effect, now: Instant) {
         self.0.on_applied(effect, now);
     }
 
-    fn tick(&mut self, cx: &mut TaskContext<'_, Check>) {
+    fn tick(&mut self, cx: &mut TaskContext<'_, Tag>) {
         self.follow_leadership(cx);
         self.0.trim(cx.is_active_leader(), cx.now.at);
         for entry in self.0.take_entries(cx.now.at) {
@@ -89,18 +114,16 @@ impl LeaderTask for Notifier {
         self.send_checks(cx);
     }
 
-    fn on_reply(&mut self, cx: &mut TaskContext<'_, Check>, check: Check, reply: TaskReply) {
-        let TaskReply::Answer(answer, applied) = reply else {
-            self.0.on_refused(check, cx.now.at);
-            return;
-        };
+    fn on_reply(&mut self, cx: &mut TaskContext<'_, Tag>, tag: Tag, reply: TaskReply) {
         self.follow_leadership(cx);
-        let at =
-            AnsweredAt { applied, newest: cx.message_id_at(applied), now: cx.now.at, wall: Millis(cx.agreed_time()) };
-        match self.0.on_answer(check, answer, at) {
-            Some(Notification::AwayCommand(unread)) => cx.act(Action::RunAwayCommand(unread)),
-            Some(Notification::Push(push)) => cx.act(Action::Push(push)),
-            None => {}
+        match (tag, reply) {
+            (Tag::Check(check), TaskReply::Answer(answer, applied)) => self.on_answer(cx, check, answer, applied),
+            (Tag::Check(check), _) => return self.0.on_refused(check, cx.now.at),
+            (Tag::Push(push), reply) => {
+                if self.0.on_push_logged(&push, matches!(reply, TaskReply::Outcome(_)), cx.now.at) {
+                    cx.act(Action::Push(push));
+                }
+            }
         }
         self.send_checks(cx);
     }
@@ -141,7 +164,7 @@ mod tests {
         };
         let reply = TaskReply::Answer(Answer::SummarizeUnread(Some(unread)), Index(2));
         replica.tasks.notifier.run(&mut replica.cx, &mut replica.requests, &replica.clients.online, |notifier, cx| {
-            notifier.on_reply(cx, Check::Unread(BOB), reply);
+            notifier.on_reply(cx, Tag::Check(Check::Unread(BOB)), reply);
         });
         replica.cx.actions.iter().any(|action| matches!(action, Action::RunAwayCommand(_)))
     }

@@ -3,9 +3,9 @@
 //! ```text
 //!  a message may alert bob       his subscriptions are due in two seconds
 //!  a subscription is due         ask the state what is unread and not pushed, by a read that a majority confirms
-//!  a chat's time has come        push its newest mention or message; after the answer, the subscription is due again
+//!  a chat's time has come        log that its newest mention or message is shown, and push it; then the subscription is due again
 //!  a message is taken back       the subscriptions that may show it are due, for a push without its text
-//!  once a second                 append up to which message each subscription needs no push
+//!  once a second                 append up to which message each subscription needs no push, and what it no longer shows
 //! ```
 //!
 //! Only the state decides what is pushed. This output only says when to ask, so a new leader begins with all subscriptions due. A
@@ -18,7 +18,10 @@ mod slots;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Answer, Effect, EventKind, MessageId, Pushed, Query, SubscriptionId, Unpushed, reads};
+use chat::{
+    AccountId, Answer, Command, Effect, EventKind, MessageId, Pushed, Query, ShownPushes, SubscriptionId, Unpushed,
+    reads,
+};
 
 use super::activity::Activity;
 use super::due_queue::DueQueue;
@@ -56,6 +59,8 @@ pub(super) struct PushOutput {
     searched_at: Option<Instant>,
     /// For the next progress entry, the message up to which each subscription needs no push.
     progress: BTreeMap<SubscriptionId, MessageId>,
+    /// For the same time, the messages that subscriptions no longer show.
+    cleared: BTreeSet<(SubscriptionId, MessageId)>,
     progress_taken_at: Option<Instant>,
 }
 
@@ -74,6 +79,7 @@ impl PushOutput {
         self.browsers.clear();
         self.queued.clear();
         self.taken_back.clear();
+        self.cleared.clear();
         *schedule.lane(Lane::Pushes) = DueQueue::default();
         schedule.add(Check::Subscriptions(SubscriptionId(0)), now);
     }
@@ -261,6 +267,7 @@ impl PushOutput {
         if let Some(pushed) = browser.advance(&mut found, newest, wall) {
             self.progress.insert(id, pushed);
         }
+        self.cleared.extend(browser.cleared.drain(..).map(|message| (id, message)));
         if !found.fresh.is_empty()
             && let Some(due) = at.next_check_if_paused(&found.pause)
         {
@@ -294,13 +301,27 @@ impl PushOutput {
         }
     }
 
-    /// Returns the progress to append to the log, so that the next leader repeats no push, or `None` if no entry is due.
-    pub fn take_progress(&mut self, now: Instant) -> Option<Pushed> {
-        if self.progress.is_empty() || self.progress_taken_at.is_some_and(|at| now < at + INTERVAL) {
-            return None;
+    /// Returns whether a push is still wanted, now that the log has recorded it. Its message may have been removed before that entry.
+    pub fn is_wanted(&self, subscriber: Subscriber, id: MessageId) -> bool {
+        !self.taken_back.contains(&id) && self.browsers.get(&subscriber).is_some_and(|one| one.is_about_to_show(id))
+    }
+
+    /// Returns the entries that are due, with which the next leader repeats no push.
+    pub fn take_entries(&mut self, now: Instant) -> Vec<Command> {
+        let mut entries = Vec::new();
+        if self.progress_taken_at.is_some_and(|at| now < at + INTERVAL) {
+            return entries;
         }
-        self.progress_taken_at = Some(now);
-        Some(Pushed(std::iter::from_fn(|| self.progress.pop_first()).take(BATCH).collect()))
+        if !self.progress.is_empty() {
+            entries
+                .push(Command::Pushed(Pushed(std::iter::from_fn(|| self.progress.pop_first()).take(BATCH).collect())));
+        }
+        if !self.cleared.is_empty() {
+            let pushes = std::iter::from_fn(|| self.cleared.pop_first()).take(BATCH).collect();
+            entries.push(Command::ShownPushes(ShownPushes { is_shown: false, pushes }));
+        }
+        self.progress_taken_at = (!entries.is_empty()).then_some(now);
+        entries
     }
 }
 

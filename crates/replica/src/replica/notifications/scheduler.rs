@@ -153,6 +153,17 @@ impl Scheduler {
         self.away.as_mut()?.on_command_ended(&mut self.schedule, account, result, now)
     }
 
+    /// Handles the end of the write of [`OutgoingPush::entry`]. Returns whether to send the push. If not, its attempt has failed.
+    pub fn on_push_logged(&mut self, push: &OutgoingPush, is_logged: bool, now: Instant) -> bool {
+        let is_wanted =
+            self.push.as_ref().zip(push.shown()).is_some_and(|(output, id)| output.is_wanted(push.subscriber(), id));
+        let is_sent = is_logged && is_wanted;
+        if !is_sent {
+            self.on_push_ended(push.subscriber(), PushEnd::Failed(Some(RETRY_PAUSE)), now);
+        }
+        is_sent
+    }
+
     /// Records how a request to a Web Push service has ended.
     pub fn on_push_ended(&mut self, subscriber: Subscriber, end: PushEnd, now: Instant) {
         if let Some(push) = &mut self.push {
@@ -163,7 +174,7 @@ impl Scheduler {
     /// Returns the log entries that are due, which record for the next leader which notifications were already sent.
     pub fn take_entries(&mut self, now: Instant) -> Vec<Command> {
         let mut entries = self.away.as_mut().map(|away| away.take_entries(now)).unwrap_or_default();
-        entries.extend(self.push.as_mut().and_then(|push| push.take_progress(now)).map(Command::Pushed));
+        entries.extend(self.push.iter_mut().flat_map(|push| push.take_entries(now)));
         entries
     }
 }

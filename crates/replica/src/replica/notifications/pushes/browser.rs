@@ -33,8 +33,10 @@ pub(super) struct Browser {
     /// The newest message of each chat that a push has covered, until the log has recorded it.
     settled_chats: BTreeMap<AccountId, MessageId>,
     last_pushes: BTreeMap<AccountId, LastPush>,
-    /// The messages whose text the browser may be showing: that of the last push about each chat, and that of the open push.
+    /// The messages whose text the browser may be showing: that of the last push about each chat, and those that were attempted since.
     shown: BTreeMap<MessageId, ShownMessage>,
+    /// The messages that have left `shown`, until they are taken for a log entry.
+    pub cleared: Vec<MessageId>,
     /// The oldest message that waits in each chat, and until when. In a flood, the state soon shows only newer ones.
     waits: BTreeMap<AccountId, (MessageId, Instant)>,
     /// The number of consecutive failures, and the end of the pause after the last one.
@@ -113,6 +115,15 @@ impl Browser {
         is_affected
     }
 
+    /// Returns whether the open push is about the message `id`, and that is not known to be taken back.
+    pub(super) fn is_about_to_show(&self, id: MessageId) -> bool {
+        self.open.is_some() && self.shown.get(&id).is_some_and(|shown| !shown.is_taken_back)
+    }
+
+    fn clear(&mut self, is_cleared: impl Fn(MessageId, &ShownMessage) -> bool) {
+        self.cleared.extend(self.shown.extract_if(.., |id, shown| is_cleared(*id, shown)).map(|(id, _)| id));
+    }
+
     /// Handles an answer of the state, whose newest id was `newest`, and drops what is too old. Returns the id up to which no message needs
     /// a push, if the log needs that id: without it, a new leader would repeat a push.
     pub(super) fn advance(&mut self, found: &mut Unpushed, newest: MessageId, wall: Millis) -> Option<MessageId> {
@@ -122,10 +133,11 @@ impl Browser {
             let chat_name = earlier.chat_name;
             let from = earlier.from;
             let time = earlier.time;
-            self.shown.insert(earlier.id, ShownMessage { chat, chat_name, from, time, is_taken_back: false });
+            let is_taken_back = found.taken_back.contains_key(&earlier.id);
+            self.shown.insert(earlier.id, ShownMessage { chat, chat_name, from, time, is_taken_back });
         }
         let was_read = |id: &MessageId| found.taken_back.get(id).is_some_and(Option::is_none);
-        self.shown.retain(|id, shown| is_recent(shown.time, wall) && !was_read(id));
+        self.clear(|id, shown| !is_recent(shown.time, wall) || was_read(&id));
         found.taken_back.retain(|id, _| self.shown.contains_key(id));
 
         found.fresh.retain(|chat| is_recent(chat.newest.time, wall));
@@ -208,10 +220,11 @@ impl Browser {
         let is_final = matches!(end, PushEnd::Done | PushEnd::Refused);
         match self.open.take() {
             Some(OpenPush::Message { chat, shown, newest }) => {
-                if end == PushEnd::Done {
-                    self.shown.retain(|id, other| other.chat != chat || *id == shown);
-                } else {
-                    self.shown.remove(&shown);
+                match end {
+                    PushEnd::Done => self.clear(|id, other| other.chat == chat && id != shown),
+                    PushEnd::Refused => self.clear(|id, _| id == shown),
+                    // It may have arrived although its answer has not.
+                    PushEnd::Failed(_) | PushEnd::Gone => {}
                 }
                 if is_final {
                     let streak = self.last_pushes.get(&chat).map_or(0, |last| last.streak).saturating_add(1);
@@ -220,7 +233,7 @@ impl Browser {
                     self.waits.remove(&chat);
                 }
             }
-            Some(OpenPush::TakenBack(id)) if is_final => drop(self.shown.remove(&id)),
+            Some(OpenPush::TakenBack(id)) if is_final => self.clear(|shown, _| shown == id),
             // Without an open push, the attempt is from an earlier leadership of this replica.
             Some(OpenPush::TakenBack(_)) | None => {}
         }

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use chat::{AccountId, Message, MessageId, Name, PushKey, Subscription, SubscriptionId};
+use chat::{AccountId, Command, Message, MessageId, Name, PushKey, ShownPushes, Subscription, SubscriptionId};
 
 pub use crate::replica::notifications::schedule::Subscriber;
 
@@ -23,6 +23,24 @@ pub struct OutgoingPush {
     pub chat: Name,
     /// The content of the notification.
     pub content: PushContent,
+}
+
+impl OutgoingPush {
+    /// Returns its subscription.
+    pub fn subscriber(&self) -> Subscriber {
+        (self.subscription.account, self.subscription.id)
+    }
+
+    /// Returns the message whose text it shows.
+    pub fn shown(&self) -> Option<MessageId> {
+        if let PushContent::Message(message, _) = &self.content { Some(message.id) } else { None }
+    }
+
+    /// Returns the entry that must be in the log before it is sent, if it shows a text.
+    pub fn entry(&self) -> Option<Command> {
+        let pushes = vec![(self.subscription.id, self.shown()?)];
+        Some(Command::ShownPushes(ShownPushes { is_shown: true, pushes }))
+    }
 }
 
 /// The content of a Web Push notification.

@@ -1,7 +1,8 @@
 //! Tests of Web Push against a real state, with a clock that goes in steps of 100 ms.
 
+use chat::limits::SHOWN_PUSHES_MAX;
 use chat::prelude::*;
-use chat::{Command, Feature, Millis, Outcome, Quota, Subscribed, reads};
+use chat::{Command, Millis, Outcome, Quota, Subscribed, reads};
 use plainsong_consensus::Index;
 use plainsong_testkit::MapStorage;
 
@@ -20,6 +21,7 @@ struct Leader {
     now: Instant,
     /// What the push service answers. `None`: it hangs. Hosts whose names begin with `hangs` always do.
     end: Option<PushEnd>,
+    /// The number of progress entries.
     entries: usize,
 }
 
@@ -28,7 +30,7 @@ impl Leader {
     fn new() -> Self {
         let start = Instant::now();
         let mut state = MapStorage::new();
-        state.set_format(Feature::WebPush.format());
+        state.set_format(chat::NEWEST_FORMAT);
         let scheduler = Scheduler::new(None, Some(AFTER), start);
         let mut leader = Self { state, index: 1, scheduler, start, now: start, end: Some(PushEnd::Done), entries: 0 };
         leader.scheduler.enable(false, true, start);
@@ -102,7 +104,7 @@ impl Leader {
                 }
             }
             for entry in self.scheduler.take_entries(self.now) {
-                self.entries += 1;
+                self.entries += usize::from(matches!(entry, Command::Pushed(_)));
                 self.apply(&entry.to_string());
             }
         }
@@ -112,10 +114,27 @@ impl Leader {
     fn ask(&mut self) -> Option<OutgoingPush> {
         loop {
             let (check, query) = self.next_check()?;
-            if let Some(push) = self.answer(check, &query) {
+            if let Some(push) = self.answer(check, &query).filter(|push| self.log(push)) {
                 return Some(push);
             }
         }
+    }
+
+    /// Logs a push if it needs that, and returns whether to send it.
+    fn log(&mut self, push: &OutgoingPush) -> bool {
+        push.entry().is_none_or(|entry| {
+            self.apply(&entry.to_string());
+            self.scheduler.on_push_logged(push, true, self.now)
+        })
+    }
+
+    /// Returns the first push that is due, before its entry is logged.
+    fn prepare(&mut self) -> OutgoingPush {
+        self.now += READ_WITHIN;
+        std::iter::from_fn(|| self.next_check().map(|(check, query)| self.answer(check, &query)))
+            .flatten()
+            .next()
+            .expect("one is due")
     }
 
     fn answer(&mut self, check: Check, query: &Query) -> Option<OutgoingPush> {
@@ -168,7 +187,6 @@ fn a_message_read_in_time_is_not_pushed_and_later_activity_postpones_nothing() {
 #[test]
 fn a_message_is_pushed_when_the_pause_ends() {
     let mut leader = Leader::new();
-    leader.state.set_format(Feature::Profiles.format());
     leader.apply("bob#3|43|pause|5m");
     leader.apply("ann#2|5|bob|held");
     assert_eq!(leader.run(299), NONE);
@@ -178,7 +196,6 @@ fn a_message_is_pushed_when_the_pause_ends() {
 #[test]
 fn a_message_is_pushed_soon_after_quiet_hours_are_removed() {
     let mut leader = Leader::new();
-    leader.state.set_format(Feature::Profiles.format());
     leader.apply("bob#3|43|quiet|22:00-07:00[UTC]");
     leader.apply("ann#2|5|bob|held");
     assert_eq!(leader.run(100), NONE);
@@ -228,7 +245,6 @@ fn a_flood_neither_hides_another_sender_nor_postpones_its_own_push() {
 fn a_flood_of_mentions_or_followed_replies_hides_none_in_another_room() {
     for is_thread in [false, true] {
         let mut leader = Leader::new();
-        leader.state.set_format(Feature::Followers.format());
         for member in ["ann#2", "bob#3", "cyd#4"] {
             leader.apply(&format!("{member}|14|#quiet"));
         }
@@ -495,6 +511,8 @@ fn a_subscription_belongs_to_one_login_and_ends_with_its_ticket() {
         [&format!("bob#3|31|{:064}|end", 1), &format!("bob#3|22|end|{:064}", 1), "bob#3|13|$new", "bob#3|4", &tickets]
     {
         let mut leader = Leader::new();
+        // Later formats evict a ticket without a subscription first.
+        leader.state.set_format(chat::Feature::WebPush.format());
         for line in lines.split(' ') {
             _ = leader.apply(line);
         }
@@ -540,4 +558,90 @@ fn a_message_after_a_read_one_gets_its_own_time_to_be_read() {
     leader.apply(&format!("|mark||3:2:{first}"));
     leader.apply("ann#2|5|bob|missed");
     assert_eq!(leader.run(60), ["30 ann missed 1"]);
+}
+
+#[test]
+fn a_message_that_is_removed_as_the_leader_changes_is_replaced_once() {
+    for (line, chat) in [("ann#2|5|bob|oops", "ann"), ("ann#2|&bob|5|#ops|oops", "#ops")] {
+        // The first leader hears of the push, or dies while it is on its way, or takes it for failed.
+        for end in [Some(PushEnd::Done), None, Some(PushEnd::Failed(None))] {
+            let mut leader = Leader::new();
+            leader.end = end;
+            let id = leader.apply(line);
+            assert_eq!(leader.run(5).len(), 1);
+            leader.apply(&format!("ann#2|32|{id}"));
+            leader.replace();
+            leader.end = Some(PushEnd::Done);
+            assert_eq!(leader.run(60), [format!("0 {chat} -{id} 0")], "{end:?}");
+            leader.replace();
+            assert_eq!((leader.run(60).len(), leader.state.count_rows("shown_pushes")), (0, 0));
+        }
+    }
+}
+
+#[test]
+fn a_push_that_has_failed_may_have_arrived_but_one_that_was_refused_has_not() {
+    for (end, replacements) in [(PushEnd::Failed(None), 1), (PushEnd::Refused, 0)] {
+        let mut leader = Leader::new();
+        leader.end = Some(end);
+        let id = leader.apply("ann#2|5|bob|oops");
+        assert_eq!(leader.run(3).len(), 1);
+        leader.end = Some(PushEnd::Done);
+        leader.apply(&format!("ann#2|32|{id}"));
+        assert_eq!(leader.run(60).len(), replacements);
+    }
+}
+
+#[test]
+fn a_new_leader_does_not_replace_a_notification_that_a_later_one_has_replaced() {
+    let mut leader = Leader::new();
+    let older = leader.apply("ann#2|5|bob|older");
+    leader.run(40);
+    leader.apply("ann#2|5|bob|newer");
+    leader.run(5);
+    leader.apply(&format!("ann#2|32|{older}"));
+    leader.replace();
+    assert_eq!(leader.run(60), NONE);
+}
+
+#[test]
+fn no_text_is_pushed_that_the_next_leader_could_not_take_back() {
+    let changes: [fn(&mut Leader, u64); 3] = [
+        |leader, id| _ = leader.apply(&format!("ann#2|32|{id}")),
+        |leader, id| {
+            leader.apply(&format!("ann#2|32|{id}"));
+            assert!(leader.next_check().is_none());
+        },
+        |leader, _| leader.scheduler.enable(false, false, leader.now),
+    ];
+    for change in changes {
+        let mut leader = Leader::new();
+        let id = leader.apply("ann#2|5|bob|oops");
+        let push = leader.prepare();
+        change(&mut leader, id);
+        assert!(!leader.log(&push));
+    }
+    let mut leader = Leader::new();
+    leader.apply("ann#2|5|bob|hi");
+    let push = leader.prepare();
+    assert!(!leader.scheduler.on_push_logged(&push, false, leader.now));
+    assert_eq!(leader.run(10), ["1 ann hi 1"], "it is tried again");
+}
+
+#[test]
+fn the_record_of_what_a_device_shows_is_bounded_and_ends_with_its_subscription() {
+    let mut leader = Leader::new();
+    let subscription = leader.subscriptions()[0].id;
+    let ids = [(); SHOWN_PUSHES_MAX + 1].map(|()| leader.apply("ann#2|5|bob|x"));
+    for id in ids.iter().chain(&ids[1..3]) {
+        leader.apply(&format!("|shown|{}:{id}", subscription.0));
+    }
+    let sent = chat::PushProgress { wants_earlier: true, ..Default::default() };
+    let Ok(Some(found)) = leader.state.read(reads::FindUnpushed { id: subscription, sent }) else {
+        panic!("it exists")
+    };
+    assert_eq!(Vec::from_iter(found.earlier.iter().map(|push| push.id.0)), ids[1..]);
+    leader.subscribe("bob#3", 1, "another");
+    leader.apply(&format!("|shown|{}:{}", subscription.0, ids[0]));
+    assert_eq!(leader.state.count_rows("shown_pushes"), 0);
 }
