@@ -13,7 +13,7 @@ fn a_team_creates_joins_uses_and_leaves_a_room() {
     alice.type_in("/join #ops\r");
     alice.expect("nobody else is here yet");
     alice.type_in("disk 3 is full\r");
-    alice.expect("alice to #ops> ");
+    alice.expect("alice: disk 3 is full");
     bob.type_in("/rooms\r");
     bob.expect("#ops  1 member");
     bob.type_in("/join ops\r");
