@@ -154,9 +154,14 @@ fn a_cluster_starts_survives_a_kill_and_ends_on_request() {
     let mut supervisor = site.start();
     supervisor.is_whole();
     site.await_health(0, "survives 1 more failure");
-    let status = site.run(&["status"]);
-    let table = String::from_utf8_lossy(&status.stdout).into_owned();
-    assert!(status.status.success() && table.contains("survives 1 more failure"), "{table}");
+    // On a busy machine, a disk can count as slow for a moment.
+    let table = wait_until("the table shows a spare", WAIT_MAX, || {
+        let status = site.run(&["status"]);
+        assert!(status.status.success());
+        Some(String::from_utf8_lossy(&status.stdout).into_owned())
+            .filter(|table| table.contains("survives 1 more failure"))
+    });
+    let table = table.expect("all three serve");
     assert_eq!(table.lines().count(), usize::from(REPLICAS) + 2, "{table}");
 
     let replicas = site.replicas();

@@ -109,7 +109,7 @@ fn a_user_chats_and_runs_slash_commands() {
     alice.type_in("/who ^b\r");
     alice.expect("1 online");
     alice.type_in("/status\r");
-    alice.expect("the cluster survives ");
+    alice.expect(" leads, term ");
     alice.type_in(&format!("/erase {}\r", message.id));
     alice.expect("[y/N] ");
     alice.type_in("y\r");

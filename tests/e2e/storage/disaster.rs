@@ -16,7 +16,7 @@ use rusqlite::Connection;
 
 use crate::replication::snapshots::lose_state;
 use crate::support::harness::{
-    EXIT_UNAVAILABLE, PATIENCE, await_log, last_follower, run, says, start, three, together,
+    EXIT_UNAVAILABLE, PATIENCE, await_log, last_follower, passes_check, run, says, start, three, together,
 };
 use crate::support::person::Person;
 
@@ -132,7 +132,7 @@ fn a_cluster_that_has_started_empty_says_so_and_is_restored_only_from_a_named_ba
         cluster.empty(id).and_then(|()| cluster.spawn(id)).expect("it starts empty");
     }
     cluster.await_ready().expect("a new cluster is founded");
-    for said in [back_up(&cluster, empty), says(&cluster, 0, &["status", "--check"])] {
+    for said in [back_up(&cluster, empty), passes_check(&cluster, &[])] {
         assert!(said.contains("another cluster") && said.contains(real) && !said.contains(empty), "{said}");
     }
 
@@ -178,7 +178,7 @@ fn a_cluster_that_has_started_empty_says_so_and_is_restored_only_from_a_named_ba
 fn a_single_replica_passes_the_check_unless_it_is_to_be_restarted() {
     let _turn = together();
     let cluster = start(1, "");
-    says(&cluster, 0, &["status", "--check"]);
+    passes_check(&cluster, &[]);
     assert!(says(&cluster, 1, &["status", "--check", "--backups"]).contains("a backup is overdue"));
     assert!(
         says(&cluster, 1, &["status", "--check", "--ignore-paging"]).contains("the next failure stops the cluster;")

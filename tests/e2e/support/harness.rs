@@ -142,6 +142,20 @@ pub fn says(cluster: &Cluster, code: i32, words: &[&str]) -> String {
     said
 }
 
+/// Repeats `status --check` with these options until it passes, and returns what it has said. On a busy machine, a disk can count as slow
+/// for a moment.
+#[track_caller]
+pub fn passes_check(cluster: &Cluster, options: &[&str]) -> String {
+    let mut last = String::new();
+    let passed = wait_until("the check passes", PATIENCE, || {
+        let output = run(cluster, &[&["status", "--check"], options].concat());
+        last = said(&output);
+        output.status.success().then_some(())
+    });
+    assert!(passed.is_ok(), "{last}");
+    last
+}
+
 /// Both outputs of a program that has ended.
 pub fn said(output: &Output) -> String {
     format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))

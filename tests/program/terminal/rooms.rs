@@ -1,6 +1,15 @@
 //! A team in a room, each in a terminal of their own and at a replica of their own.
 
+use super::pty::Terminal;
 use super::{PATIENCE, ask, client_at, cluster};
+
+/// Sends a message to the open room `#ops`, and waits until it is stored. Its echo does not show that.
+fn store_in_ops(terminal: &mut Terminal, text: &str) {
+    terminal.type_in(&format!("{text}\r"));
+    terminal.expect(&format!("{text}\r\n"));
+    terminal.type_in("/history\r");
+    terminal.expect(&format!(" to #ops: {text}"));
+}
 
 #[test]
 #[ignore = "slow"]
@@ -12,8 +21,7 @@ fn a_team_creates_joins_uses_and_leaves_a_room() {
     // One makes the room, the other finds it.
     alice.type_in("/join #ops\r");
     alice.expect("nobody else is here yet");
-    alice.type_in("disk 3 is full\r");
-    alice.expect("alice: disk 3 is full");
+    store_in_ops(&mut alice, "disk 3 is full");
     bob.type_in("/rooms\r");
     bob.expect("#ops  1 member");
     bob.type_in("/join ops\r");
@@ -66,9 +74,7 @@ fn a_team_creates_joins_uses_and_leaves_a_room() {
     // Messages that were sent while Bob was away are there when he returns.
     bob.type_in("/quit\r");
     assert_eq!(bob.end(), 0);
-    alice.type_in("see you there\r");
-    // The text alone would match the echo of the keys.
-    alice.expect("alice: see you there");
+    store_in_ops(&mut alice, "see you there");
     let mut bob = client_at(&cluster, 3, "bob");
     bob.expect("unread: #ops 1");
     bob.type_in("/to #ops\r");

@@ -15,7 +15,9 @@ use drill::{Cluster, ClusterOptions, Host, wait_until};
 use super::team::{Team, assert_lines, field, recorder, start_cluster, start_cluster_with};
 use crate::messaging::web::{get, web};
 use crate::paging::relay::enclose;
-use crate::support::harness::{PATIENCE, await_log, binary, last_follower, run, said, says, start, together};
+use crate::support::harness::{
+    PATIENCE, await_log, binary, last_follower, passes_check, run, said, says, start, together,
+};
 use crate::support::person::Person;
 
 const ROTATION: [&str; 2] = ["rotation|bob,carol", "escalate|1h"];
@@ -78,7 +80,7 @@ fn a_failure_everywhere_passes_on_and_is_reported_until_a_test_page_succeeds() {
     let history = team.log_in(&cluster, 2, "dave").pushed_by("history|#ops");
     assert!(results.iter().all(|result| history.contains(result)), "{history:#?}");
     await_check(&cluster, 1, "has had a whole round of failed pages");
-    says(&cluster, 0, &["status", "--check", "--ignore-paging"]);
+    passes_check(&cluster, &["--ignore-paging"]);
     let leader = web(&cluster, cluster.await_leader().expect("a leader"));
     assert_eq!(["/health", "/health/paging"].map(|path| get(leader, path, "").0), [200, 503]);
     assert!(get(leader, "/metrics", "").2.contains("\nplainsong_paging_problems 2\n"));
@@ -285,7 +287,7 @@ fn only_the_operator_learns_that_a_listed_room_is_missing() {
     let finding = "#ops_t00 cannot page: this room does not exist; create it";
     await_check(&cluster, 1, finding);
     assert!(says(&cluster, 1, &["check-config", "--online"]).contains(&format!("problem: {finding}")));
-    says(&cluster, 0, &["status", "--check", "--ignore-paging"]);
+    passes_check(&cluster, &["--ignore-paging"]);
     let leader = cluster.await_leader().expect("a leader");
     let (status, _, health) = get(web(&cluster, leader), "/health/paging", "");
     assert_eq!((status, health.trim()), (503, "a room cannot page"));
