@@ -164,7 +164,7 @@ mod tests {
         let source = replica(root.path().join("1"), 1);
         source.take(&folder.join("monday")).expect("taken");
         store(&folder.join(name_prefix()), 1, &[]);
-        assert_eq!(find_in(&folder, &source.dir), [PathBuf::new(); 0]);
+        assert_eq!(find_in(&folder, &source.dir), Vec::<PathBuf>::new());
     }
 
     #[test]
