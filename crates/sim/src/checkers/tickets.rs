@@ -134,12 +134,11 @@ impl Tickets {
         self.valid(account).any(|ticket| ticket.subscription.as_ref().is_some_and(|(id, _)| *id < since))
     }
 
-    /// Takes the accounts that have lost their last subscription since the previous call.
+    /// Takes the accounts that have lost their last subscription since the previous call, in the order of those losses.
     pub fn take_unsubscribed(&mut self) -> Vec<u64> {
-        let mut accounts = std::mem::take(&mut self.unsubscribed);
-        accounts.dedup();
-        accounts.retain(|account| !self.is_subscribed_since(*account, NEVER));
-        accounts
+        let all = std::mem::take(&mut self.unsubscribed);
+        let last_losses = all.iter().enumerate().filter(|(at, account)| !all[at + 1..].contains(account));
+        last_losses.map(|(_, account)| *account).filter(|account| !self.is_subscribed_since(*account, NEVER)).collect()
     }
 
     /// Revokes all tickets of an account, after a password change or its deletion.
