@@ -111,7 +111,7 @@ pub(super) fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) ->
     let announced = if has_changed { storage.announced_roster(room.id)? } else { None };
     add_names(storage, &mut schedule.names, announced.iter().flat_map(|roster| roster.available.iter().copied()))?;
     let mut work = DueWork {
-        new_skips: if has_changed { untold_skips(storage, room.id, &schedule, now)? } else { Vec::new() },
+        new_skips: untold_skips(storage, room.id, &schedule, now)?,
         owner: room.owner,
         room: room.name,
         urgencies,

@@ -198,6 +198,21 @@ fn a_room_is_told_of_each_skip_once_while_it_lasts() {
 }
 
 #[test]
+fn a_room_is_told_of_a_skip_that_comes_without_any_change() {
+    let mut world = company();
+    for (name, line) in
+        [("bob", "set|#leads|rotation|"), ("bob", "override|#leads|bob||1h"), ("ann", "set|#ops|then|1|#leads")]
+    {
+        world.succeed(name, line);
+    }
+    world.say(&format!("|announce|3|2|||{}|1||", world.schedule_of_ops().duty.handoff_version));
+    let new_skips = |world: &World| world.describe_skips(&world.due_at(world.index).new_skips);
+    assert_eq!(new_skips(&world), [""; 0]);
+    world.wait(3_601);
+    assert_eq!(new_skips(&world), ["#leads - empty"]);
+}
+
+#[test]
 fn a_room_is_the_target_of_few_rooms_that_exist() {
     let mut world = company();
     for room in 0..TARGETED_BY_MAX {
