@@ -10,7 +10,7 @@ set -euo pipefail
 cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."
 source .ci/step.sh
 
-PARTS='lint           formatting, lints, types, also for macOS, and doc comments
+PARTS='lint           formatting, lints, types, doc comments, and crates/platform for macOS
 tests          the tests of CI in the tier "full", which also checks time bounds
 long-tests     the tests that are too long for CI, and upgrades from older releases
 model          the large state spaces of consensus
