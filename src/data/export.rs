@@ -3,7 +3,7 @@
 //! Like a backup, it reads one replica's files. If that replica is serving, the export has everything that was acknowledged before it began.
 
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -130,10 +130,9 @@ fn write_file(state: CurrentState, selection: &Selection, dir: &Path, to: &Path)
 }
 
 /// Opens an attached file if it is intact.
-fn open_attached(store: &FileStore, hash: FileHash) -> Result<Option<Box<dyn Read>>, MigrationError> {
+fn open_attached(store: &FileStore, hash: FileHash) -> Result<Option<File>, MigrationError> {
     let is_intact = store.is_intact(hash)?;
-    let file = File::open(store.path(hash)).ok().filter(|_| is_intact == Some(true));
-    Ok(file.map(|file| Box::new(file) as Box<dyn Read>))
+    Ok(File::open(store.path(hash)).ok().filter(|_| is_intact == Some(true)))
 }
 
 fn exists(file: &Path) -> Failure {

@@ -117,18 +117,27 @@ impl FileStore {
 
     /// Appends up to `bytes_max` bytes of a file, from `offset` on, to `into`. Appends nothing if the file is missing or ends before.
     pub fn read(&self, hash: FileHash, offset: u64, bytes_max: usize, into: &mut Vec<u8>) -> Result<(), StorageError> {
-        let path = self.path(hash);
-        let file = match db::no_follow_options().read(true).open(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            file => file.map_err(StorageError::io("open", &path))?,
-        };
-        let mut read = || {
+        let read = |file: File| {
             let left = usize::try_from(file.metadata()?.len().saturating_sub(offset)).unwrap_or(usize::MAX);
             let before = into.len();
             into.resize(before + left.min(bytes_max), 0);
             file.read_exact_at(&mut into[before..], offset)
         };
-        read().map_err(StorageError::io("read", &path))
+        self.read_with(hash, read).map(drop)
+    }
+
+    /// Opens a file, and returns what `read` makes of it, or `None` if the file does not exist.
+    pub fn read_with<T>(
+        &self,
+        hash: FileHash,
+        read: impl FnOnce(File) -> io::Result<T>,
+    ) -> Result<Option<T>, StorageError> {
+        let path = self.path(hash);
+        let file = match db::no_follow_options().read(true).open(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            file => file.map_err(StorageError::io("open", &path))?,
+        };
+        read(file).map(Some).map_err(StorageError::io("read", &path))
     }
 
     /// Returns whether the file's contents match its hash, or `None` if the file does not exist.

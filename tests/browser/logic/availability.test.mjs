@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { crc32 } from 'node:zlib';
 
 import { stripMetadata } from '../../../crates/web/assets/features/attachments/metadata.js';
 import { PictureCache } from '../../../crates/web/assets/features/attachments/picture-cache.js';
@@ -41,10 +42,10 @@ test('the square of a face stays within its picture', () => {
   assert.deepEqual(findSquare(size, 2, { x: 900, y: -9 }), { left: 300, top: 0, width: 100, height: 100 });
 });
 
-test('a preview follows the JFIF segment, and is removed before its photo is sent again', async () => {
+test('a preview follows the JFIF segment, has the checksum of its photo, and is removed before that is sent again', async () => {
   const photo = Buffer.from('\xff\xd8\xff\xe0\0\x07JFIF\0\xff\xda\0\x02large\xff\xd9', 'latin1');
   const whole = Buffer.from(await embedPreview(new Uint8Array(photo), new Blob(['small'])).arrayBuffer());
-  assert.equal(whole.toString('latin1', 11, 38), '\xff\xef\0\x19Plainsong preview\0small');
+  assert.equal(whole.toString('latin1', 11, 46), `\xff\xef\0\x21Plainsong preview\0${crc32(photo).toString(16).padStart(8, '0')}small`);
   assert.deepEqual(Buffer.concat(stripMetadata(new Uint8Array(whole))?.parts ?? []), photo);
 });
 

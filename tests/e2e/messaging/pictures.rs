@@ -22,6 +22,17 @@ fn jpeg(bytes: usize) -> Vec<u8> {
     Vec::from_iter([0xff, 0xd8, 0xff].into_iter().chain(b"a face".iter().copied().cycle()).take(bytes))
 }
 
+fn checksum(content: &[u8]) -> String {
+    format!("{:08x}", crc32fast::hash(content))
+}
+
+/// Puts a preview at the start of a JPEG file. Release 0.10.0 wrote no checksum.
+fn with_preview(content: &[u8], checksum: &str, preview: &[u8]) -> Vec<u8> {
+    let segment = [b"Plainsong preview\0", checksum.as_bytes(), preview].concat();
+    let length = u16::try_from(2 + segment.len()).expect("it fits").to_be_bytes();
+    [&content[..2], b"\xff\xef", &length, &segment, &content[2..]].concat()
+}
+
 #[test]
 fn only_its_owner_changes_a_picture_and_every_replica_shows_it_after_a_login() {
     let _turn = together();
@@ -88,19 +99,59 @@ fn a_preview_is_served_to_the_readers_of_its_file_for_as_long_as_that_exists() {
     let cluster = with_web_ports("");
     let [mut ann, _bob, _eve] = ["ann", "bob", "eve"].map(|name| Person::new(&cluster, 1, name));
     let preview = jpeg(40 << 10);
-    let label = b"Plainsong preview\0";
-    let length = u16::try_from(2 + label.len() + preview.len()).expect("it fits").to_be_bytes();
-    let photo = [&b"\xff\xd8\xff\xef"[..], &length, label, &preview, &[7; 200_000]].concat();
+    let content = [&b"\xff\xd8\xff\xda"[..], &[7; 200_000]].concat();
+    let photo = with_preview(&content, &checksum(&content), &preview);
     let other = jpeg(200_000);
-    for (file, small) in [(&photo, &preview), (&other, &other)] {
+    for (file, small, large) in [(&photo, &preview, &content), (&other, &other, &other)] {
         let (_, _, line) = ask(&cluster, 1, "ann", "POST /users/bob?file=a.jpg", file);
         let id = String::from_utf8_lossy(&line).split('|').nth(3).expect("an id").to_owned();
         let request = format!("GET /files/{id}?preview");
         let (_, head, body) = ask(&cluster, 2, "bob", &request, b"");
         assert!(body == *small && head.contains("no-store"), "{head}");
-        assert!(ask(&cluster, 2, "bob", &format!("GET /files/{id}"), b"").2 == *file);
+        assert!(ask(&cluster, 2, "bob", &format!("GET /files/{id}"), b"").2 == *large);
         assert_eq!(["eve", ""].map(|name| ask(&cluster, 2, name, &request, b"").0), [404, 401]);
         ann.expect(&format!("unsend|{id}"), "ok|*");
         assert_eq!(ask(&cluster, 2, "bob", &request, b"").0, 404);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_preview_of_another_picture_is_in_no_download_and_no_export() {
+    let _turn = together();
+    let cluster = with_web_ports("");
+    let _people = ["ann", "bob"].map(|name| Person::new(&cluster, 1, name));
+    let secret = b"\xff\xd8\xff what was blacked out";
+    let edited = [&b"\xff\xd8\xff\xda"[..], &[7; 100_000]].concat();
+    // An editor has put more than one chunk of notes before the preview.
+    let notes = [&b"\xff\xd8\xff\xe1\xff\xff"[..], &vec![1; 0xfffd]].concat();
+    let behind_notes = |file: &[u8]| [&notes, &file[2..]].concat();
+    let without_checksum = with_preview(&edited, "", secret);
+    for (sent, content) in [
+        (with_preview(&edited, &checksum(b"the photo before"), secret), edited.clone()),
+        (behind_notes(&without_checksum), behind_notes(&edited)),
+        (without_checksum, edited.clone()),
+    ] {
+        let (_, _, line) = ask(&cluster, 1, "ann", "POST /users/bob?file=a.jpg", &sent);
+        let id = String::from_utf8_lossy(&line).split('|').nth(3).expect("an id").to_owned();
+        for (query, range) in [("", ""), ("?preview", ""), ("", "Range: bytes=0-99\r\n")] {
+            let headers = basic("bob:") + range;
+            let (status, head, body) =
+                http::try_send(web(&cluster, 2), &format!("GET /files/{id}{query}"), &headers, b"").expect("it serves");
+            assert!(status == 200 && body == content, "{head}");
+            assert!(head.contains(&format!("content-length: {}\r\n", content.len())), "{head}");
+        }
+    }
+
+    let face = &edited[..999];
+    assert_eq!(ask(&cluster, 1, "ann", "PUT /users/ann/picture", &with_preview(face, "", secret)).0, 200);
+    assert_eq!(ask(&cluster, 2, "bob", "GET /users/ann/picture", b"").2, face);
+    let hash_line = format!("picture|ann|{}", chat::Hex(&Sha256::digest(face)));
+    assert!(Person::new(&cluster, 1, "cyd").reply_to("whois|ann").data.contains(&hash_line));
+
+    let export = cluster.dir().join("team.zip");
+    says(&cluster, 0, &["export", "-i", "1", "--to", export.to_str().expect("a path")]);
+    let export = fs::read(export).expect("it is there");
+    assert_eq!(memchr::memmem::find_iter(&export, &edited[2..]).count(), 3);
+    assert_eq!(memchr::memmem::find(&export, secret), None);
 }

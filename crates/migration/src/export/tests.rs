@@ -4,7 +4,6 @@ mod markdown;
 mod mattermost;
 
 use std::fs::File;
-use std::io::{Cursor, Read};
 
 use chat::{Command, Feature, FileHash, ImportSettings, Millis, Name, Outcome, Quota};
 use plainsong_testkit::MapStorage;
@@ -86,7 +85,9 @@ impl Chat {
 
     fn export_with_summary(&self, selection: &Selection) -> (NamedTempFile, ExportSummary) {
         let zip = NamedTempFile::new().expect("a temporary file");
-        let mut open = |_| Ok(Some(Box::new(Cursor::new(CONTENT)) as Box<dyn Read>));
+        let attached = NamedTempFile::new().expect("a temporary file");
+        std::fs::write(&attached, CONTENT).expect("written");
+        let mut open = |_| Ok(Some(attached.reopen()?));
         let summary = write_zip_of(&self.state, selection, Millis(9), &mut open, zip.as_file(), &mut |_, _| {});
         (zip, summary.expect("written"))
     }
@@ -230,6 +231,18 @@ fn an_export_has_the_pictures_and_statuses_of_the_selected_accounts_that_exist()
     assert_eq!(chat.after_round_trip(&Selection::Everything).messages.len(), 2);
     chat.by(1, "4");
     assert!(fields_of(&chat, Selection::Everything, "j-rgen").iter().all(Value::is_null));
+}
+
+#[test]
+fn a_picture_that_was_stored_with_a_preview_is_exported_without_it() {
+    let mut chat = Chat::new();
+    chat.state.set_format(Feature::Pictures.format());
+    let picture = chat::Picture::new(b"\xff\xd8\xff\xef\0\x17Plainsong preview\0old\xff\xda face").expect("a picture");
+    chat.by(0, &format!("43|picture|ann|{picture}"));
+    let mut archive = zip::ZipArchive::new(chat.export(&Selection::Everything)).expect("a ZIP");
+    let mut exported = Vec::new();
+    std::io::copy(&mut archive.by_name("data/pictures/1.jpeg").expect("it is there"), &mut exported).expect("it reads");
+    assert_eq!(exported, b"\xff\xd8\xff\xda face");
 }
 
 #[test]

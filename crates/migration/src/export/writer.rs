@@ -1,9 +1,10 @@
-//! Packs an export into a ZIP: `import.jsonl`, and the attached files and the pictures of accounts under `data/`.
+//! Packs an export into a ZIP: `import.jsonl`, and the attached files and the pictures of accounts under `data/`, without their previews.
 
 use std::fs::File;
-use std::io::{self, BufWriter, Read, Seek as _, Write as _};
+use std::io::{self, BufWriter, Seek as _, Write as _};
 
 use chat::{FileHash, Millis, Picture, Storage, picture_parts};
+use plainsong_server::http::preview::{copy_content, without_previews};
 use plainsong_storage::StateStore;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
@@ -15,7 +16,7 @@ use crate::archive::zip::expands_too_much;
 use crate::error::{MigrationError, Result};
 
 /// Opens the attached file with this hash, or returns `None` if it is missing or damaged.
-pub type OpenFile<'a> = &'a mut dyn FnMut(FileHash) -> Result<Option<Box<dyn Read>>>;
+pub type OpenFile<'a> = &'a mut dyn FnMut(FileHash) -> Result<Option<File>>;
 
 /// What a finished export contains, and which files could not be read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -83,13 +84,13 @@ where
     for (path, account) in pictures {
         let Some(picture) = Picture::parse(&picture_parts(state, account)?.concat()) else { continue };
         zip.start_file(format!("data/{path}"), options(CompressionMethod::Stored)).map_err(io::Error::from)?;
-        zip.write_all(picture.as_bytes())?;
+        zip.write_all(&without_previews(picture.as_bytes()))?;
     }
     for ((path, hash), done) in files.iter().zip(1..) {
         match open_file(*hash)? {
-            Some(mut file) => {
+            Some(file) => {
                 zip.start_file(format!("data/{path}"), options(CompressionMethod::Stored)).map_err(io::Error::from)?;
-                io::copy(&mut file, &mut zip)?;
+                copy_content(file, &mut zip)?;
                 summary.files += 1;
             }
             None => summary.missing.push(*hash),

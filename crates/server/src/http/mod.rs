@@ -26,7 +26,8 @@
 //! | [`dedup`](posts::dedup) | how a deduplication key is made to fit the line protocol |
 //! | [`paging`] | what PagerDuty events and the pings of jobs ask for, and the on-call calendar |
 //! | [`hooks`] | what the webhooks of hosted services mean |
-//! | [`preview`] | which bytes of a photo are its preview |
+//! | [`image`] | where the parts of a picture's file are |
+//! | [`preview`] | which bytes of a photo are its preview, and whether that belongs to it |
 //! | [`metrics`] | the text for Prometheus |
 //! | [`challenge`] | the responses at `http_port`: ACME challenges, and redirects to HTTPS |
 
@@ -35,6 +36,7 @@ pub mod bodies;
 pub mod challenge;
 pub mod frames;
 pub mod hooks;
+pub mod image;
 pub mod metrics;
 pub mod metrics_access;
 pub mod paging;

@@ -20,6 +20,7 @@ use self::reader::FileReader;
 use self::writer::FileWriter;
 use super::worker::Worker;
 use crate::actors::envelope::ActorSender;
+use crate::http::preview::FileLayout;
 
 /// The size of the chunks in which an attached file is read for a client or a replica. It is small because log entries
 /// queue behind a chunk between replicas, and because an upload may take only 1 MiB of memory in all, while every other
@@ -73,6 +74,11 @@ impl FileThreads {
         ask(&self.writes, |writer| writer.finish(part)).await
     }
 
+    /// Finds out which bytes of an attached file may be handed out. Returns `None` if the file is missing or damaged.
+    pub async fn layout(&self, hash: FileHash) -> Result<Option<FileLayout>, StorageError> {
+        ask(&self.reads, move |reader| reader.layout(hash)).await
+    }
+
     /// Reads one chunk of an attached file, starting at `offset`. The result is empty if the file is missing or
     /// damaged, or ends before `offset`.
     pub async fn show(&self, hash: FileHash, offset: u64) -> Result<Bytes, StorageError> {
@@ -121,7 +127,9 @@ mod tests {
             assert_eq!(files.show(hash, 0).await.expect("it reads").len(), PART_BYTES);
         }
         assert!(begun.elapsed() < 10 * first, "{:?} after {first:?}", begun.elapsed());
+        assert!(files.layout(hash).await.expect("it reads").is_some());
         std::fs::write(FileStore::of(dir.path()).path(hash), vec![8; 8 << 20]).expect("it is written");
+        assert_eq!(files.layout(hash).await.expect("it reads"), None);
         assert!(files.show(hash, 0).await.expect("it reads").is_empty(), "damage is never shown");
     }
 

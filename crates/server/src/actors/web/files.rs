@@ -2,14 +2,16 @@
 //!
 //! A file goes from the socket to the disk in steps, and the other way round. So it takes [`STEP_BYTES`] of memory, however long it is.
 
+use std::collections::VecDeque;
 use std::io;
 use std::net::IpAddr;
+use std::ops::Range;
 use std::time::Duration;
 
 use bytes::{BufMut as _, Bytes};
 use chat::limits::FILE_TEXT_BYTES_MAX;
 use chat::{BadName, ErrCode, File, FileKind, FileName, KeyPurpose, MessageId, Name, Refusal, RetryCode, Text};
-use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use futures_util::stream::{self, TryStreamExt as _};
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::{Body as _, Frame, Incoming};
 use hyper::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderValue};
@@ -28,7 +30,6 @@ use super::{HttpBody, HttpListener, whole};
 use crate::actors::threads::files::FileThreads;
 use crate::http::posts::query::PostParameters;
 use crate::http::posts::reply::{PostReply, PostResult, RefusedPost, Success};
-use crate::http::preview::find_preview;
 use crate::text::{one_line, size};
 
 /// The size of the buffer in which an upload is collected between writes to the disk.
@@ -189,8 +190,8 @@ fn refused_by_disk(error: StorageError) -> RefusedPost {
     }
 }
 
-/// Answers `GET /files/ID` with the file attached to message `id`, if the requesting account can see that message. With `?preview`, it
-/// answers with the preview in the first chunk of that file, if there is one.
+/// Answers `GET /files/ID` with the file attached to message `id`, if the requesting account can see that message. That leaves out the
+/// file's preview. With `?preview`, it answers with only that, if there is one that belongs to the file.
 pub(super) async fn show(listener: &HttpListener, client: IpAddr, id: MessageId, head: &Parts) -> Response<HttpBody> {
     let query = PostParameters::parse(head.uri.query());
     let config = listener.session_factory.limits().session;
@@ -202,45 +203,39 @@ pub(super) async fn show(listener: &HttpListener, client: IpAddr, id: MessageId,
         for _ in 0..SHOW_TRIES {
             let answer = posting.ask(&mut session, &FileRequest::Of(id).to_string()).await?;
             let PostResult::File(file) = answer.result else { return Err(RefusedPost::busy()) };
-            // The chunk is empty if the file was damaged. Then the replica fetches it again.
-            let first = listener.files.show(file.hash, 0).await.map_err(refused_by_disk)?;
-            if !first.is_empty() {
-                return Ok((file, first));
+            // There is none if the file was damaged. Then the replica fetches it again.
+            if let Some(layout) = listener.files.layout(file.hash).await.map_err(refused_by_disk)? {
+                return Ok((file, layout));
             }
         }
         let text = "this replica does not have the file now; try another one, or try again later";
         Err(RefusedPost::retry(RetryCode::NotReady, text))
     };
     match finding.await {
-        Ok((file, first)) => match find_preview(&first).filter(|_| query.wants_preview) {
-            Some(preview) => response(
-                &File { bytes: preview.len() as u64, ..file },
-                first.slice_ref(preview),
-                listener.files.clone(),
-            ),
-            None => response(&file, first, listener.files.clone()),
-        },
+        Ok((file, layout)) => {
+            let preview = layout.preview.filter(|_| query.wants_preview);
+            response(&file, preview.map_or(layout.content, |preview| vec![preview]), listener.files.clone())
+        }
         Err(refused) => refused.response(false).map(whole),
     }
 }
 
-/// Builds the response for a download, starting with the chunk `first`. Further chunks are read as the client takes them.
-fn response(file: &File, first: Bytes, files: FileThreads) -> Response<HttpBody> {
+/// Builds the response with these ranges of a file. Its chunks are read as the client takes them.
+fn response(file: &File, ranges: Vec<Range<u64>>, files: FileThreads) -> Response<HttpBody> {
     let hash = file.hash;
-    let whole = file.bytes;
-    let rest = stream::try_unfold((files, first.len() as u64), move |(files, offset)| async move {
-        if offset >= whole {
-            return Ok(None);
-        }
-        let bytes = files.show(hash, offset).await.map_err(io::Error::other)?;
+    let length: u64 = ranges.iter().map(|range| range.end - range.start).sum();
+    let steps = stream::try_unfold((files, VecDeque::from(ranges)), move |(files, mut ranges)| async move {
+        let Some(range) = ranges.front_mut() else { return Ok(None) };
+        let mut bytes = files.show(hash, range.start).await.map_err(io::Error::other)?;
         if bytes.is_empty() {
             return Err(io::Error::from(io::ErrorKind::UnexpectedEof));
         }
-        let next = offset + bytes.len() as u64;
-        Ok(Some((bytes, (files, next))))
+        bytes.truncate(usize::try_from(range.end - range.start).unwrap_or(usize::MAX));
+        range.start += bytes.len() as u64;
+        ranges.pop_front_if(|range| range.is_empty());
+        Ok(Some((bytes, (files, ranges))))
     });
-    let steps = stream::iter([Ok(first)]).chain(rest).map_ok(Frame::data);
-    let mut response = Response::new(StreamBody::new(steps).boxed_unsync());
+    let mut response = Response::new(StreamBody::new(steps.map_ok(Frame::data)).boxed_unsync());
     let is_shown = file.kind != FileKind::Other;
     let name = utf8_percent_encode(file.name.as_str(), NON_ALPHANUMERIC);
     // An ASCII name, for programs that read `filename` but not `filename*`.
@@ -250,7 +245,7 @@ fn response(file: &File, first: Bytes, files: FileThreads) -> Response<HttpBody>
     let disposition = format!("{kind}; filename=\"{plain}\"; filename*=UTF-8''{name}");
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(file.kind.media_type()));
-    headers.insert(CONTENT_LENGTH, HeaderValue::from(whole));
+    headers.insert(CONTENT_LENGTH, HeaderValue::from(length));
     headers.insert(CONTENT_DISPOSITION, HeaderValue::from_str(&disposition).expect("ASCII without control characters"));
     headers.insert(CONTENT_SECURITY_POLICY, SANDBOX);
     response

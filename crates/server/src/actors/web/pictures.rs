@@ -20,6 +20,7 @@ use super::post::{addressed, random_key};
 use super::session_pipe::SessionPipe;
 use crate::http::posts::query::PostParameters;
 use crate::http::posts::reply::RefusedPost;
+use crate::http::preview::without_previews;
 
 /// The longest request with a picture. The shortest line limit has room for its key and its name.
 const LINE_BYTES: usize = Picture::PRINTED_BYTES_MAX + LINE_BYTES_MIN;
@@ -61,7 +62,7 @@ async fn answer(
 
 async fn receive(posting: &PostContext<'_>, body: &mut Incoming) -> Result<Picture, RefusedPost> {
     let receiving = BodyMemory::lend(&posting.listener.posts.bodies, posting.user(), async |memory| {
-        Ok(Picture::new(&arrive(body, memory, PICTURE_BYTES_MAX).await?)?)
+        Ok(Picture::new(&without_previews(&arrive(body, memory, PICTURE_BYTES_MAX).await?))?)
     });
     receiving
         .await
@@ -80,7 +81,8 @@ async fn show(
         _ => None,
     });
     let picture = Picture::parse(&String::from_iter(parts)).ok_or_else(RefusedPost::busy)?;
-    let mut response = Response::new(Bytes::copy_from_slice(picture.as_bytes()));
+    // Release 0.10.0 stored pictures with their previews.
+    let mut response = Response::new(Bytes::from(without_previews(picture.as_bytes())));
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(picture.kind().media_type()));
     response.headers_mut().insert(CONTENT_SECURITY_POLICY, SANDBOX);
     Ok(response)

@@ -13,6 +13,8 @@ export const TALL = 2.5;
 const GLANCE = 100;
 /** So many pictures stay loaded when they are out of view. */
 const LOADED = 30;
+/** No preview is larger, because it is one segment of a JPEG file. */
+const SEGMENT_BYTES = 64 * 1024;
 
 /** @param {string} type */
 export const isPicture = (type) => /^image\/(png|jpeg|gif|webp|avif)$/.test(type);
@@ -66,7 +68,8 @@ export function setUpPictures(talk, download, save) {
     }
     enlarged = id;
     if (known) large.src = URL.createObjectURL(known);
-    const found = known && known.size === fileOf(id)?.bytes ? known : await load(id, { signal });
+    // A photo comes without its preview, so it has fewer bytes than its message says.
+    const found = known && (known.size > SEGMENT_BYTES || known.size === fileOf(id)?.bytes) ? known : await load(id, { signal });
     if (signal.aborted) return;
     if (typeof found === 'string') return talk.fail(found);
     if (found !== known) {

@@ -1,11 +1,11 @@
 // @ts-check
 // Makes the preview of a photo: a small JPEG file inside an application segment of the large one, which decoders skip. So it goes wherever
-// its file goes. A replica answers `GET /files/ID?preview` with only that part.
+// its file goes. A replica answers `GET /files/ID?preview` with only that part, if it has the checksum of the rest of the file.
 
 import { drawScaled, encodeCanvas } from './canvas.js';
 import { TALL } from './pictures.js';
 
-/** With its segment, a preview has at most this many bytes. A phone shows five at most, and a replica searches the first 48 KiB. */
+/** With its segment, a preview has at most this many bytes. A phone shows five at most. */
 export const PREVIEW_BYTES = 40 * 1024;
 /** A smaller file is its own preview. */
 const WORTHWHILE_BYTES = 1.25 * PREVIEW_BYTES;
@@ -20,8 +20,19 @@ const ATTEMPTS = [
 ];
 const LABEL = 'Plainsong preview\0';
 const [APP0, APP1, APP15] = [0xe0, 0xe1, 0xef];
+const CHECKSUM_DIGITS = 8;
 /** A segment begins with its marker and its length. */
-const HEAD_BYTES = 4 + LABEL.length;
+const HEAD_BYTES = 4 + LABEL.length + CHECKSUM_DIGITS;
+
+/** Returns the CRC-32 in hexadecimal. A page without HTTPS has no `crypto.subtle`. @param {Uint8Array} bytes */
+function computeChecksum(bytes) {
+  let crc = ~0;
+  for (const byte of bytes) {
+    crc ^= byte;
+    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (0xedb88320 & -(crc & 1));
+  }
+  return (~crc >>> 0).toString(16).padStart(CHECKSUM_DIGITS, '0');
+}
 
 /** @param {Uint8Array<ArrayBuffer>} jpeg @param {Blob} preview */
 export function embedPreview(jpeg, preview) {
@@ -30,7 +41,7 @@ export function embedPreview(jpeg, preview) {
   while (jpeg[at] === 0xff && [APP0, APP1].includes(jpeg[at + 1])) at += 2 + 256 * jpeg[at + 2] + jpeg[at + 3];
   const length = HEAD_BYTES - 2 + preview.size;
   const head = Uint8Array.of(0xff, APP15, length >> 8, length & 0xff);
-  return new Blob([jpeg.subarray(0, at), head, LABEL, preview, jpeg.subarray(at)], { type: 'image/jpeg' });
+  return new Blob([jpeg.subarray(0, at), head, LABEL, computeChecksum(jpeg), preview, jpeg.subarray(at)], { type: 'image/jpeg' });
 }
 
 /** Draws what the box shows of a picture: all of it, or the top of a long one. @param {ImageBitmap} image */

@@ -59,8 +59,9 @@ fn picture() -> Vec<u8> {
 /// Stores, reads and removes the largest picture, and asks for the preview of a long file.
 pub fn pictures(context: &mut AttackContext) -> anyhow::Result<()> {
     context.prepare(["create|eve"])?;
-    // As many segments as fit come before the preview.
-    let photo = [&b"\xff\xd8"[..], &b"\xff\xe0\0\x02".repeat(12_000), b"\xff\xef\0\x17Plainsong preview\0\xff\xd8\xff"];
+    // Many segments come before the preview, whose checksum must be computed.
+    let photo =
+        [&b"\xff\xd8"[..], &b"\xff\xe0\0\x02".repeat(12_000), b"\xff\xef\0\x1fPlainsong preview\0deadbeef\xff\xd8\xff"];
     let sent = http::send(context.at.web[0], UPLOAD, "eve", &photo.concat(), ANSWER_WAIT)?;
     let preview = format!("GET /files/{}?preview", sent.split('|').nth(3).context("the message has an id")?);
     let requests: [Rc<[u8]>; 4] =

@@ -17,6 +17,7 @@ use super::{FileTask, PART_BYTES};
 use crate::actors::envelope::ActorSender;
 use crate::actors::threads::buffers::BufferPool;
 use crate::actors::threads::worker::next_job;
+use crate::http::preview::FileLayout;
 
 /// The pause between two background checks of files. `ROUND_PAUSE` is the pause after all files were checked.
 const CHECK_PAUSE: Duration = Duration::from_secs(1);
@@ -30,8 +31,16 @@ pub(super) struct FileReader {
     buffers: BufferPool,
     /// The files that this round of checks has not reached.
     unchecked: Vec<(FileHash, u64)>,
-    /// Files that passed a check within [`VERIFIED_FOR`]: when they were checked, and when they had been changed.
-    verified: HashMap<FileHash, (Instant, (i64, i64))>,
+    /// Files that passed a check within [`VERIFIED_FOR`].
+    verified: HashMap<FileHash, Verified>,
+}
+
+struct Verified {
+    at: Instant,
+    /// The file's ctime before the check.
+    changed: (i64, i64),
+    /// Known once a client has asked for the file.
+    layout: Option<FileLayout>,
 }
 
 impl FileReader {
@@ -64,17 +73,28 @@ impl FileReader {
         self.buffers.fill(|bytes| self.store.read(hash, offset, PART_BYTES, bytes))
     }
 
+    pub(super) fn layout(&mut self, hash: FileHash) -> Result<Option<FileLayout>, StorageError> {
+        if !self.was_verified(hash) && !self.verify(hash)? {
+            return Ok(None);
+        }
+        let Some(verified) = self.verified.get_mut(&hash) else { return Ok(None) };
+        if verified.layout.is_none() {
+            verified.layout = self.store.read_with(hash, FileLayout::read)?;
+        }
+        Ok(verified.layout.clone())
+    }
+
     fn was_verified(&self, hash: FileHash) -> bool {
-        let found = self.verified.get(&hash).filter(|(at, _)| at.elapsed() < VERIFIED_FOR);
-        found.is_some_and(|(_, changed)| self.store.changed_at(hash) == Some(*changed))
+        let found = self.verified.get(&hash).filter(|verified| verified.at.elapsed() < VERIFIED_FOR);
+        found.is_some_and(|verified| self.store.changed_at(hash) == Some(verified.changed))
     }
 
     fn verify(&mut self, hash: FileHash) -> Result<bool, StorageError> {
         let changed = self.store.changed_at(hash);
         let is_valid = self.store.check(hash)?;
-        self.verified.retain(|_, (at, _)| at.elapsed() < VERIFIED_FOR);
+        self.verified.retain(|_, verified| verified.at.elapsed() < VERIFIED_FOR);
         if let Some(changed) = changed.filter(|_| is_valid == Some(true)) {
-            self.verified.insert(hash, (Instant::now(), changed));
+            self.verified.insert(hash, Verified { at: Instant::now(), changed, layout: None });
         }
         if is_valid == Some(false) {
             log::error!("the file {hash} of a message is damaged on this disk: it is fetched from another replica");
