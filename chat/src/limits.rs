@@ -387,6 +387,9 @@ pub const STATUS_BYTES_MAX: usize = 200;
 /// The maximum size of an account's picture.
 pub const PICTURE_BYTES_MAX: usize = 64 << 10;
 
+/// The maximum width and height of a new picture of an account, in pixels.
+pub const PICTURE_SIDE_MAX: u32 = 1024;
+
 /// The maximum number of accounts in one answer to `people` or `whois`.
 pub const PEOPLE_MAX: usize = 100;
 

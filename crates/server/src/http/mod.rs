@@ -26,7 +26,7 @@
 //! | [`dedup`](posts::dedup) | how a deduplication key is made to fit the line protocol |
 //! | [`paging`] | what PagerDuty events and the pings of jobs ask for, and the on-call calendar |
 //! | [`hooks`] | what the webhooks of hosted services mean |
-//! | [`image`] | where the parts of a picture's file are |
+//! | [`image`] | where the parts of a picture's file are, and whether it has too many pixels |
 //! | [`preview`] | which bytes of a photo are its preview, and whether that belongs to it |
 //! | [`metrics`] | the text for Prometheus |
 //! | [`challenge`] | the responses at `http_port`: ACME challenges, and redirects to HTTPS |

@@ -18,6 +18,7 @@ use super::files::SANDBOX;
 use super::memory::BodyMemory;
 use super::post::{addressed, random_key};
 use super::session_pipe::SessionPipe;
+use crate::http::image::check_size;
 use crate::http::posts::query::PostParameters;
 use crate::http::posts::reply::RefusedPost;
 use crate::http::preview::without_previews;
@@ -62,7 +63,9 @@ async fn answer(
 
 async fn receive(posting: &PostContext<'_>, body: &mut Incoming) -> Result<Picture, RefusedPost> {
     let receiving = BodyMemory::lend(&posting.listener.posts.bodies, posting.user(), async |memory| {
-        Ok(Picture::new(&without_previews(&arrive(body, memory, PICTURE_BYTES_MAX).await?))?)
+        let picture = Picture::new(&without_previews(&arrive(body, memory, PICTURE_BYTES_MAX).await?))?;
+        check_size(&picture)?;
+        Ok(picture)
     });
     receiving
         .await
