@@ -64,10 +64,10 @@ test('a heavy photo is shrunk until it loads without a click', async () => {
 
 test('a picture that has to be shrunk keeps its transparency', async () => {
   const page = await new Hand(false).guest('ann', ['#ops']);
-  // A chunk that decoders skip makes it heavy. Millions of pixels would take long to encode.
+  // A chunk that is kept, and that decoders skip, makes it heavy. Millions of pixels would take long to encode.
   const chunk = Buffer.alloc(HEAVY + 12);
   chunk.writeUInt32BE(HEAVY);
-  chunk.write('prVt', 4);
+  chunk.write('sBIT', 4);
   chunk.writeUInt32BE(crc32(chunk.subarray(4, -4)), HEAVY + 8);
   const png = await paintNoise(page, { width: 200, height: 100, type: 'image/png', alpha: 0 });
   const drawing = Buffer.concat([png.subarray(0, -12), chunk, png.subarray(-12)]);

@@ -6,32 +6,13 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { removeVideoLocation } from '../../../crates/web/assets/features/attachments/video-location.js';
+import { FRAMES, START, blobOf, box, free, longBox, movie, tag, track, words } from '../support/mp4.mjs';
 import { numbers } from '../support/pages.mjs';
 
 /** ffmpeg has written this video with `loci`, and ExifTool has added `©xyz` twice, Apple's keys and XMP. */
 const REAL = readFileSync(new URL('../support/located-video.mp4', import.meta.url), 'latin1');
 const PLACE = '+48.8577+002.2950/';
 
-/** @param {number[]} values */
-const words = (...values) => Buffer.from(Uint32Array.from(values).buffer).swap32().toString('latin1');
-/** @param {string} type @param {string[]} parts */
-const box = (type, ...parts) => words(8 + parts.join('').length) + type + parts.join('');
-/** @param {string} type @param {string} body */
-const longBox = (type, body) => words(1) + type + words(0, 16 + body.length) + body;
-/** Returns the free space that replaces these bytes. @param {string} bytes */
-const free = (bytes) => box('free', '\0'.repeat(bytes.length - 8));
-/** @param {string} type @param {string} value */
-const tag = (type, value) => box(type, box('data', words(1, 0), value));
-/** @param {string} format @param {string[]} tables */
-const track = (format, ...tables) => box('trak', box('mdia', box('minf', box('stbl', box('stsd', words(0, 1), format), ...tables))));
-
-const START = box('ftyp', 'qt  ', words(0));
-const FRAMES = box('mdat', 'frames');
-/** @param {string[]} boxes */
-const movie = (...boxes) => START + FRAMES + box('moov', ...boxes);
-
-/** @param {string} file */
-const blobOf = (file) => new Blob([Buffer.from(file, 'latin1')]);
 /** @param {string} file */
 async function clean(file) {
   const blob = await removeVideoLocation(blobOf(file));
@@ -142,7 +123,7 @@ test('the frames are not read', async () => {
   const { arrayBuffer } = Blob.prototype;
   const reading = test.mock.method(Blob.prototype, 'arrayBuffer', arrayBuffer);
   assert.equal((await removeVideoLocation(file))?.size, file.size);
-  assert.ok(reading.mock.calls.reduce((sum, call) => sum + /** @type {Blob} */ (call.this).size, 0) < 200);
+  assert.ok(reading.mock.calls.reduce((sum, call) => sum + /** @type {Blob} */ (call.this).size, 0) < 2000);
   reading.mock.restore();
 });
 

@@ -1,7 +1,10 @@
 // @ts-check
-// Removes a camera's notes, such as the location, from the bytes of a JPEG, PNG or WebP file. The pixels stay as they are. Pure.
+// Removes a camera's notes, such as the location, from the bytes of a JPEG, PNG, WebP or GIF file. Only the pixels, and what is known to be
+// harmless, stay as they are. Pure.
 
-/** @typedef {Uint8Array<ArrayBuffer>} Bytes */
+import { textAt, viewOf } from './bytes.js';
+
+/** @typedef {import('./bytes.js').Bytes} Bytes */
 /**
  * A picture without its notes. `parts` are its bytes. `isLossless` is true of the formats that screenshots and drawings use.
  * @typedef {{ type: string, parts: Bytes[], isLossless: boolean, isAnimated: boolean }} Stripped
@@ -12,11 +15,16 @@ const [APP0, APP1, APP2, APP14, APP15, COMMENT, START_OF_SCAN, END_OF_IMAGE] = [
 const ORIENTATION_TAG = 0x0112;
 /** The bits of a WebP file's VP8X chunk that announce Exif and XMP. */
 const WEBP_NOTE_FLAGS = 0x0c;
+/** A longer JFIF segment has a thumbnail. */
+const JFIF_BYTES = 18;
+/** Matches the type of a chunk, and the keyword of a text. */
+const HARMLESS_PNG =
+  /^(IHDR|PLTE|IDAT|IEND|tRNS|gAMA|cHRM|sRGB|iCCP|cICP|mDCV|cLLI|sBIT|bKGD|pHYs|tIME|acTL|fcTL|fdAT|tEXt(Software\0|date:))/;
+const HARMLESS_WEBP = /^(VP8[ LX]|ALPH|ANIM|ANMF|ICCP)/;
+/** Matches a picture, its timing, the number of loops, and a colour profile. */
+const HARMLESS_GIF = /^(,|!\xf9|!\xff\x0b(NETSCAPE|ANIMEXTS|ICCRGBG1))/;
 
-const textAt = (/** @type {Bytes} */ bytes, /** @type {number} */ at, length = 4) =>
-  String.fromCharCode(...bytes.subarray(at, at + length));
 const bytesOf = (/** @type {string} */ text) => Uint8Array.from(text, (letter) => letter.charCodeAt(0));
-const viewOf = (/** @type {Bytes} */ bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** Returns how an Exif block says the picture is turned. 1 is upright. @param {Bytes} exif */
 function readOrientation(exif) {
@@ -47,7 +55,8 @@ function stripJpeg(bytes) {
     let end = at + 2 + viewOf(bytes).getUint16(at + 2);
     if (marker === START_OF_SCAN) while (end < bytes.length && !endsScan(end)) end++;
     const label = textAt(bytes, at + 4);
-    const isForDecoder = marker === APP14 || (marker === APP2 && label === 'ICC_') || (marker === APP0 && label === 'JFIF');
+    const isForDecoder =
+      marker === APP14 || (marker === APP2 && label === 'ICC_') || (marker === APP0 && label === 'JFIF' && end - at <= JFIF_BYTES);
     const isNote = marker === COMMENT || (marker >= APP0 && marker <= APP15 && !isForDecoder);
     const orientation = marker === APP1 && label === 'Exif' ? readOrientation(bytes.subarray(at + 4, end)) : 1;
     if (!isNote) parts.push(bytes.subarray(at, end));
@@ -65,9 +74,7 @@ function stripPng(bytes) {
     const chunk = bytes.subarray(at, at + 12 + viewOf(bytes).getUint32(at));
     const kind = textAt(chunk, 4);
     if (kind === 'eXIf' && readOrientation(chunk.subarray(8)) > 1) return null;
-    // The keyword of a text chunk has at most 79 letters.
-    const isNote = kind === 'eXIf' || (/^[tiz][ET]Xt$/.test(kind) && /exif|xmp|app1/i.test(textAt(chunk, 8, 79).split('\0')[0]));
-    if (!isNote) parts.push(chunk);
+    if (HARMLESS_PNG.test(textAt(chunk, 4, 16))) parts.push(chunk);
     isAnimated ||= kind === 'acTL';
     if (kind === 'IEND') return { type: 'image/png', parts, isLossless: true, isAnimated };
     at += chunk.length;
@@ -86,7 +93,7 @@ function stripWebp(bytes) {
     const kind = textAt(chunk, 0);
     if (kind === 'EXIF' && readOrientation(chunk.subarray(8)) > 1) return null;
     if (kind === 'VP8X') chunk[8] &= ~WEBP_NOTE_FLAGS;
-    if (kind !== 'EXIF' && kind !== 'XMP ') parts.push(chunk);
+    if (HARMLESS_WEBP.test(kind)) parts.push(chunk);
     isAnimated ||= kind === 'ANIM';
     at += chunk.length;
   }
@@ -98,6 +105,21 @@ function stripWebp(bytes) {
   return { type: 'image/webp', parts, isLossless: true, isAnimated };
 }
 
+/** @param {Bytes} bytes @returns {Stripped | null} */
+function stripGif(bytes) {
+  const measurePalette = (/** @type {number} */ flags) => (flags & 0x80 ? 6 << (flags & 7) : 0);
+  let at = 13 + measurePalette(bytes[10]);
+  const parts = [bytes.subarray(0, at)];
+  while (/[,!]/.test(textAt(bytes, at, 1))) {
+    // A block has a header, and then pieces that each begin with their length.
+    let end = at + (textAt(bytes, at, 1) === '!' ? 2 : 11 + measurePalette(bytes[at + 9]));
+    while (bytes[end]) end += 1 + bytes[end];
+    if (HARMLESS_GIF.test(textAt(bytes, at, 11))) parts.push(bytes.subarray(at, end + 1));
+    at = end + 1;
+  }
+  return textAt(bytes, at, 1) === ';' ? { type: 'image/gif', parts: [...parts, bytesOf(';')], isLossless: true, isAnimated: false } : null;
+}
+
 /**
  * Returns a picture without its notes. Returns null for another format, for a damaged file, and for a PNG or WebP file that only its
  * notes turn upright.
@@ -107,6 +129,7 @@ export function stripMetadata(bytes) {
   try {
     if (textAt(bytes, 0, 2) === '\xff\xd8') return stripJpeg(bytes);
     if (textAt(bytes, 0) === '\x89PNG') return stripPng(bytes);
+    if (textAt(bytes, 0) === 'GIF8') return stripGif(bytes);
     return textAt(bytes, 0) === 'RIFF' && textAt(bytes, 8) === 'WEBP' ? stripWebp(bytes) : null;
   } catch {
     // A length or an offset leads past the end.

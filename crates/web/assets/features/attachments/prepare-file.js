@@ -2,7 +2,9 @@
 // Checks a file that a person has chosen, and makes the forms in which it can be sent.
 
 import { inside, unturned } from '../../connection/wire.js';
-import { mayHaveLocation, preparePicture } from './prepare-picture.js';
+import { detectType } from './file-types.js';
+import { isHarmlessVideo } from './harmless-videos.js';
+import { preparePicture } from './prepare-picture.js';
 import { removeVideoLocation } from './video-location.js';
 
 /** The server's limit for the name of a file. */
@@ -10,6 +12,8 @@ const NAME_BYTES = 128;
 /** A name that is shortened keeps so much of its end, which has the extension, and often a version or a date. */
 const NAME_END_BYTES = 48;
 const ELLIPSIS = '…';
+/** The types that have no camera's notes. The empty one is neither a picture nor a video. */
+const HARMLESS_TYPES = ['', 'image/bmp', 'image/x-icon'];
 
 const countBytes = (/** @type {string} */ text) => new TextEncoder().encode(text).length;
 
@@ -44,19 +48,25 @@ export function sizeOf(bytes) {
 export async function prepareFile(file, name, limit) {
   const refuse = (/** @type {string} */ problem) => ({ forms: [], problem });
   if (!limit) return refuse('Files cannot be sent here. Send a link, or paste the text of the file.');
-  const picture = await preparePicture(file, limit).catch(() => null);
+  const type = await detectType(file).catch(() => '');
+  const typed = file.slice(0, file.size, type);
+  const picture = await preparePicture(typed, limit).catch(() => null);
   if ((picture ?? file).size > limit) return refuse(`${inside(name)} is too large: this server takes files of up to ${sizeOf(limit)}.`);
   // The file can change before it is sent. A copy through a stream need not fit into the page's memory.
   const copy = await new Response((file.size > limit ? picture : file)?.stream()).blob().catch(() => null);
   if (!copy) return refuse(`${inside(name)} is a folder or cannot be read. Folders can be sent as an archive.`);
   if (!copy.size) return refuse(`${inside(name)} is empty.`);
   const original = { body: copy, name };
-  const video = picture ? null : await removeVideoLocation(copy);
-  if (video) return { forms: video === copy ? [original] : [{ body: video, name }, original] };
-  if (!picture && mayHaveLocation(file))
-    return { forms: [original], warning: `${inside(name)} will be sent as it is, and may tell where it was taken.` };
-  if (!picture || picture === file) return { forms: [original] };
+  if (picture === typed || (!picture && HARMLESS_TYPES.includes(type))) return { forms: [original] };
+  if (!picture) {
+    // A WebM or MKV file is only checked.
+    const cleaned = type === 'video/webm' ? copy : await removeVideoLocation(copy);
+    const body = cleaned ?? copy;
+    const forms = body === copy ? [original] : [{ body, name }, original];
+    if (cleaned && (await isHarmlessVideo(cleaned, type))) return { forms };
+    return { forms, warning: `${inside(name)} ${body === copy ? 'will be sent as it is, and ' : ''}may tell where it was taken.` };
+  }
   const ending = picture.type === 'image/jpeg' ? '.jpg' : picture.type.replace('image/', '.');
-  const safe = { body: picture, name: picture.type === file.type ? name : fileName(name.replace(/(\.\w+)?$/, ending)) };
+  const safe = { body: picture, name: picture.type === type ? name : fileName(name.replace(/(\.\w+)?$/, ending)) };
   return { forms: file.size <= limit ? [safe, original] : [safe] };
 }

@@ -17,9 +17,6 @@ const SHORT_SIDE = 1440;
 /** The JPEG qualities that are tried, until the picture is light enough. */
 const QUALITIES = [0.8, 0.65, 0.5];
 
-/** Whether this is a format of cameras, in which a location may be stored. @param {Blob} file */
-export const mayHaveLocation = (file) => /^image\/(?!gif|svg|bmp|x-icon|vnd)|^video\/(mp4|quicktime|3gpp|x-m4v)/.test(file.type);
-
 /** Returns the factor by which a photo of this size is shrunk. @param {{ width: number, height: number }} size */
 export function findScale({ width, height }) {
   const long = Math.max(width, height);
@@ -50,18 +47,18 @@ async function shrink(image, isLossless, limit) {
 /**
  * Returns what to send by default for a file, which is the file itself if it needs no change. Returns null if it is no picture, or if
  * this browser cannot remove its notes.
- * @param {File} file @param {number} most the server's limit in bytes @returns {Promise<Blob | null>}
+ * @param {Blob} file with the type that its bytes show @param {number} most the server's limit in bytes @returns {Promise<Blob | null>}
  */
 export async function preparePicture(file, most) {
-  // A GIF would lose its motion, and an SVG file its sharpness.
-  if (!/^image\/(?!gif|svg)/.test(file.type)) return null;
+  if (!file.type.startsWith('image/')) return null;
   const bytes = new Uint8Array(await file.arrayBuffer());
   const stripped = stripMetadata(bytes);
   const copy = stripped && new Blob(stripped.parts, { type: stripped.type });
   const intact = copy?.size === file.size ? file : copy;
   const limit = Math.min(HEAVY, most);
   const isLight = Boolean(intact && intact.size <= limit);
-  const isAnimated = stripped?.isAnimated || String.fromCharCode(...bytes.subarray(4, 12)) === 'ftypavis';
+  // Any GIF may have motion.
+  const isAnimated = stripped?.isAnimated || file.type === 'image/gif' || String.fromCharCode(...bytes.subarray(4, 12)) === 'ftypavis';
   if (isAnimated || (stripped?.isLossless && isLight)) return intact;
 
   const image = await createImageBitmap(file).catch(() => null);

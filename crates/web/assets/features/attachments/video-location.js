@@ -1,69 +1,46 @@
 // @ts-check
 // Removes the location from an MP4, MOV or 3GP file, without converting it.
 //
-// Such a file is a tree of *boxes*, each with a length and a type. Its index has the absolute offsets of the frames, so nothing may move:
-// what is removed becomes a `free` box of the same length, filled with zeros. Only the boxes that describe the video are read.
+// Its index has the absolute offsets of the frames, so nothing may move: what is removed becomes a `free` box of the same length, filled
+// with zeros. The frames are not read.
 
-/** @typedef {Uint8Array<ArrayBuffer>} Bytes */
-/** @typedef {{ type: string, bytes: Bytes, body: Bytes }} Box `bytes` includes the header, and `body` is the part of it that follows. */
+import { readBytes, textAt, viewOf } from './bytes.js';
+import { detectType } from './file-types.js';
+import { isHarmlessTag } from './harmless-videos.js';
+import {
+  BYTES_MAX,
+  HEADER,
+  LONG_HEADER,
+  TOP_BOXES_MAX,
+  findBody,
+  findGaps,
+  listChunks,
+  listFormats,
+  readHeader,
+  splitBoxes,
+} from './mp4-boxes.js';
+
+/** @typedef {import('./bytes.js').Bytes} Bytes */
+/** @typedef {import('./mp4-boxes.js').Box} Box */
 /** @typedef {{ at: number, bytes: Bytes }} Patch */
 
-/** A header has a length and a type, and a second length if the first is 1. */
-const [HEADER, LONG_HEADER] = [8, 16];
-/** A file is given up if more than this must be read or replaced. The index of an hour of video has about 5 MB. */
-const BYTES_MAX = 64 * 1024 * 1024;
-const TOP_BOXES_MAX = 20_000;
-const SAMPLES_MAX = 200_000;
-
-/** Old QuickTime files have no `ftyp`. */
-const FIRST_BOXES = ['ftyp', 'moov', 'mdat', 'wide', 'free', 'skip', 'pnot'];
-/** HEIC, AVIF and Canon's raw photos are made of boxes too, and need those that a video can do without. */
-const PICTURE_BRANDS = /mif1|msf1|avi[fs]|hei[cx]|crx /;
 /** The boxes at the top of a file that can hold a location. Samsung appends its notes as `sefd`. */
 const DESCRIPTIONS = ['moov', 'meta', 'udta', 'uuid', 'sefd', 'free', 'skip'];
+/** A gap that begins with one of these is erased. An iPhone leaves its provisional indexes there, and a dashcam its route. */
+const LEFT_OVER_BOXES = ['hoov', 'moof', 'wide', 'free'];
 /**
- * What stays in `udta`, besides the texts whose type begins with ©: titles, chapters and settings for players. The rest is XMP, 3GPP's
+ * What stays in `udta`, besides harmless tags: titles, chapters and settings for players. The rest is XMP, 3GPP's
  * `loci`, or a maker's notes, in which Canon, Nikon, Panasonic and GoPro each have a format of their own for the location.
  */
 const HARMLESS_USER_DATA = /^(titl|dscp|cprt|perf|auth|gnre|albm|yrrc|kywd|name|tnam|kind|tagc|chpl|hnti|hinf|LOOP|WLOC|SelO|AllF)$/;
 /** The only `uuid` box that players need marks a 360° video. The others are XMP and makers' notes. */
 const SPHERICAL_UUID = '\xff\xcc\x82\x63\xf8\x55\x4a\x93\x88\x14\x58\x7a\x02\x52\x1f\xdd';
-/** Matches the name of a tag that can hold a location, such as `com.apple.quicktime.location.ISO6709`. */
-const LOCATION_NAME = /©xyz|loci|location|gps|latitude|longitude|xmp/i;
+/** Matches a key of timed metadata that can hold a location, such as `com.apple.quicktime.location.ISO6709`. */
+const LOCATION_NAME = /location|gps|latitude|longitude/i;
 /** The formats of tracks that record a route: GoPro's, Google's, DJI's, Sony's and Canon's. */
 const ROUTE_FORMATS = ['gpmd', 'camm', 'djmd', 'dbgi', 'rtmd', 'CTMD'];
 
 const decodeText = (/** @type {Bytes} */ bytes) => new TextDecoder('latin1').decode(bytes);
-const textAt = (/** @type {Bytes} */ bytes, /** @type {number} */ at, length = 4) =>
-  String.fromCharCode(...bytes.subarray(at, at + length));
-const viewOf = (/** @type {Bytes} */ bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-
-/** Reads the header at the start of `bytes`. A length of 0 means all that is `left`. @param {Bytes} bytes @param {number} left */
-function readHeader(bytes, left) {
-  const short = viewOf(bytes).getUint32(0);
-  const isLong = short === 1 && bytes.length >= LONG_HEADER;
-  const length = isLong ? Number(viewOf(bytes).getBigUint64(HEADER)) : short || left;
-  return { type: textAt(bytes, 4), length, headerLength: isLong ? LONG_HEADER : HEADER };
-}
-
-/** Splits bytes into boxes, which share their memory. Throws if they are not boxes. @param {Bytes} bytes @returns {Box[]} */
-function splitBoxes(bytes) {
-  const boxes = [];
-  // QuickTime may end a list with four zeros.
-  for (let rest = bytes; rest.length >= HEADER;) {
-    const { type, length, headerLength } = readHeader(rest, rest.length);
-    if (length < headerLength || length > rest.length) throw new RangeError('a box has a wrong length');
-    boxes.push({ type, bytes: rest.subarray(0, length), body: rest.subarray(headerLength, length) });
-    rest = rest.subarray(length);
-  }
-  return boxes;
-}
-
-/** Returns the body of the box at this path below `body`. @param {Bytes | undefined} body @param {string[]} path */
-function findBody(body, ...path) {
-  for (const type of path) body &&= splitBoxes(body).find((box) => box.type === type)?.body;
-  return body;
-}
 
 /** Turns bytes into a `free` box. @param {Bytes} bytes */
 function blank(bytes) {
@@ -88,12 +65,12 @@ function shortenList(list, start, kept) {
 }
 
 /**
- * Removes the location from a list of tags. A tag's type is its name, or else the number of an entry in `keys`, counted from 1.
+ * Keeps only the harmless tags of a list. A tag's type is its name, or else the number of an entry in `keys`, counted from 1.
  * @param {Box} tagList @param {Box} [keyList]
  */
 function cleanTags(tagList, keyList) {
   const keys = keyList ? splitBoxes(keyList.body.subarray(8)) : [];
-  const keptKeys = keys.filter((key) => !LOCATION_NAME.test(decodeText(key.body)));
+  const keptKeys = keys.filter((key) => isHarmlessTag(decodeText(key.body)));
   const newNumbers = new Map(keptKeys.map((key, index) => [key, index + 1]));
   const tags = splitBoxes(tagList.body);
   const keptTags = [];
@@ -101,7 +78,7 @@ function cleanTags(tagList, keyList) {
     const key = keys[viewOf(tag.bytes).getUint32(4) - 1];
     // The name of a free-form tag is a box within it.
     const name = (key?.body ?? (tag.type === '----' && findBody(tag.body, 'name'))) || tag.bytes.subarray(4, HEADER);
-    if (LOCATION_NAME.test(decodeText(name))) continue;
+    if (!isHarmlessTag(decodeText(name))) continue;
     if (key) viewOf(tag.bytes).setUint32(4, Number(newNumbers.get(key)));
     keptTags.push(tag);
   }
@@ -119,15 +96,14 @@ function cleanMeta(meta) {
   // Without tags it is a document, such as Sony's XML.
   if (!tagList && boxes.some(({ type }) => type !== 'hdlr' && type !== 'free')) return blank(meta.bytes);
   if (tagList) cleanTags(tagList, keyList);
-  for (const box of boxes) cleanBox(box);
+  for (const box of boxes) if (!['hdlr', 'keys', 'ilst'].includes(box.type)) blank(box.bytes);
 }
 
 /** @param {Box} userData */
 function cleanUserData(userData) {
   for (const box of splitBoxes(userData.body)) {
-    const isText = box.type.startsWith('©') && !LOCATION_NAME.test(box.type);
-    if (box.type === 'meta' || box.type === 'free') cleanBox(box);
-    else if (!isText && !HARMLESS_USER_DATA.test(box.type)) blank(box.bytes);
+    if (box.type === 'meta') cleanBox(box);
+    else if (!isHarmlessTag(box.type) && !HARMLESS_USER_DATA.test(box.type)) blank(box.bytes);
   }
 }
 
@@ -142,37 +118,17 @@ function cleanBox(box) {
     blank(bytes);
   }
   const isNote = ['sefd', 'xml '].includes(type) || (type === 'uuid' && textAt(body, 0, 16) !== SPHERICAL_UUID);
-  // An editor that writes a new index may leave the old one behind as free space.
-  const isLeftOver = ['free', 'skip'].includes(type) && LOCATION_NAME.test(decodeText(body));
+  // An editor that writes a new index may leave the old one behind as free space, and dashcams keep their routes there.
+  const isLeftOver = ['free', 'skip'].includes(type) && body.some(Boolean);
   if (isNote || isLeftOver) blank(bytes);
 }
 
 /** Whether a track's samples are positions. @param {Bytes} table the body of its `stbl` */
 function isRoute(table) {
-  const formats = splitBoxes(findBody(table, 'stsd')?.subarray(8) ?? new Uint8Array());
   // Apple's timed metadata names its keys in the format.
-  return formats.some(({ type, body }) => ROUTE_FORMATS.includes(type) || (type === 'mebx' && LOCATION_NAME.test(decodeText(body))));
-}
-
-/** Lists where a track's samples are in the file. They come in *chunks*, each in one piece. @param {Bytes} table the body of its `stbl` */
-function listChunks(table) {
-  const longOffsets = findBody(table, 'co64');
-  const [offsets, sizes, runs] = [longOffsets ?? findBody(table, 'stco'), findBody(table, 'stsz'), findBody(table, 'stsc')].map((body) =>
-    viewOf(body ?? new Uint8Array()),
+  return listFormats(table).some(
+    ({ type, body }) => ROUTE_FORMATS.includes(type) || (type === 'mebx' && LOCATION_NAME.test(decodeText(body))),
   );
-  const [commonSize, sampleCount] = [sizes.getUint32(4), sizes.getUint32(8)];
-  if (sampleCount > SAMPLES_MAX) throw new RangeError('the track has too many samples');
-  const chunks = [];
-  let [run, sample] = [0, 0];
-  for (let chunk = 0; chunk < offsets.getUint32(4); chunk++) {
-    // A run has the number of its first chunk, counted from 1, and how many samples each of its chunks has.
-    if (run + 1 < runs.getUint32(4) && runs.getUint32(8 + 12 * (run + 1)) === chunk + 1) run++;
-    const end = Math.min(sampleCount, sample + runs.getUint32(12 + 12 * run));
-    let length = 0;
-    for (; sample < end; sample++) length += commonSize || sizes.getUint32(12 + 4 * sample);
-    chunks.push({ at: longOffsets ? Number(offsets.getBigUint64(8 + 8 * chunk)) : offsets.getUint32(8 + 4 * chunk), length });
-  }
-  return chunks;
 }
 
 /** Removes the location from the index. Returns the chunks of the routes that it has listed, which must be erased too. @param {Box} movie */
@@ -196,19 +152,18 @@ function cleanMovie(movie) {
 
 /** Returns what must be replaced in a file. Throws if that cannot be told. @param {Blob} file @returns {Promise<Patch[]>} */
 async function findPatches(file) {
+  if ((await detectType(file)) !== 'video/mp4') throw new Error('this is another format');
   let budget = BYTES_MAX;
   const spend = (/** @type {number} */ length) => {
     if ((budget -= length) < 0) throw new RangeError('too much of the file is not frames');
     return length;
   };
-  const read = async (/** @type {number} */ at, /** @type {number} */ length) =>
-    new Uint8Array(await file.slice(at, at + spend(length)).arrayBuffer());
+  const read = async (/** @type {number} */ at, /** @type {number} */ length) => readBytes(file, at, spend(length));
   const patches = [];
   let hasMovie = false;
   for (let at = 0, count = 0; at + HEADER <= file.size; count++) {
     const { type, length, headerLength } = readHeader(await read(at, LONG_HEADER), file.size - at);
-    if (count === TOP_BOXES_MAX || (!count && !FIRST_BOXES.includes(type))) throw new Error('this is no video, or has too many parts');
-    if (type === 'ftyp' && PICTURE_BRANDS.test(decodeText(await read(at, length)))) throw new Error('this is a picture');
+    if (count === TOP_BOXES_MAX) throw new RangeError('the file has too many parts');
     // What a camera has appended need not be a box.
     if (length < headerLength) break;
     if (DESCRIPTIONS.includes(type)) {
@@ -223,12 +178,15 @@ async function findPatches(file) {
     at += length;
   }
   if (!hasMovie) throw new Error('the file has no index');
+  for (const { at, length } of await findGaps(file).catch(() => []))
+    if (length >= HEADER && LEFT_OVER_BOXES.includes(textAt(await read(at, HEADER), 4)))
+      patches.push({ at, bytes: new Uint8Array(spend(length)) });
   return patches;
 }
 
 /**
- * Returns a video without its location, which is the file itself if it has none. Returns null for another format, for a damaged file,
- * and if the location cannot be removed.
+ * Returns a video without the known forms of a location, which is the file itself if it has none. Returns null for another format, for
+ * a damaged file, and if the location cannot be removed.
  * @param {Blob} file @returns {Promise<Blob | null>}
  */
 export async function removeVideoLocation(file) {
