@@ -100,6 +100,12 @@ fn the_web_client_removes_the_location_from_videos() {
 }
 
 #[test]
+#[ignore = "needs Chromium, ImageMagick, ExifTool and FFmpeg"]
+fn photos_and_videos_tell_nothing_that_their_sender_does_not_see() {
+    browse("chat/hidden-content.mjs");
+}
+
+#[test]
 #[ignore = "needs Chromium"]
 fn the_web_client_keeps_order_and_shows_the_true_status_during_outages() {
     browse("connection/outages.mjs");
