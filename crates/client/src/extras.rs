@@ -13,6 +13,7 @@ pub struct ClientExtras {
     pub(crate) keeps_known: bool,
     pub(crate) keeps_incident_events: bool,
     pub(crate) gives_up_on_upgrades: bool,
+    pub(crate) gives_up_on_late_changes: bool,
     pub(crate) returns_delayed_answers: bool,
     pub(crate) fetches_on_demand: bool,
     pub(crate) is_bounded: bool,
@@ -66,6 +67,15 @@ impl ClientExtras {
     #[must_use]
     pub fn giving_up_on_upgrades(mut self) -> Self {
         self.gives_up_on_upgrades = true;
+        self
+    }
+
+    /// Makes the client give up on a change that has waited too long for a replica: a minute if it deletes or opens a room, removes a
+    /// member or edits a message, a day for a message, and 15 minutes for a page and most others. Use it for interactive clients. Once a
+    /// replica serves again, the request ends with a `retry` line, which is `UNKNOWN` if it may have taken effect.
+    #[must_use]
+    pub fn giving_up_on_late_changes(mut self) -> Self {
+        self.gives_up_on_late_changes = true;
         self
     }
 

@@ -16,7 +16,7 @@ use std::future::Future;
 use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
@@ -245,6 +245,7 @@ impl Link {
         }
         self.carry_out();
         let now = Instant::now();
+        self.session.set_wall_clock(SystemTime::now());
         let mut may_read = self.may_read();
         while may_read
             && let LinkState::Open(open) = &mut self.wire
@@ -332,6 +333,7 @@ impl Link {
     }
 
     fn on_call(&mut self, call: ClientCall) {
+        self.session.set_wall_clock(SystemTime::now());
         // What the program has acknowledged before it asked is sent before the request.
         self.session.done(*self.done.borrow());
         match call {
@@ -508,6 +510,7 @@ impl Link {
         }
         if is_due(self.resume_at) {
             self.resume_at = None;
+            self.session.set_wall_clock(SystemTime::now());
             self.session.resume();
         }
         if is_due(self.silence_ends_at()) {

@@ -194,12 +194,17 @@ pub(crate) struct Classified<'a> {
     pub(crate) takes_key: bool,
 }
 
-pub(crate) fn read(line: &str) -> Classified<'_> {
+/// Splits a request line into its key, and its op with the arguments.
+pub(crate) fn split(line: &str) -> (Option<&str>, (&str, &str)) {
     let (key, line) = match line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')) {
         Some((key, rest)) => (Some(key), rest),
         None => (None, line),
     };
-    let (op, args) = line.split_once('|').unwrap_or((line, ""));
+    (key, line.split_once('|').unwrap_or((line, "")))
+}
+
+pub(crate) fn read(line: &str) -> Classified<'_> {
+    let (key, (op, args)) = split(line);
     match requests::classify(op, args) {
         Some((number, kind)) => {
             Classified { key, kind: RequestKind::of(number, kind, args), takes_key: kind == OpKind::Keyed }

@@ -16,6 +16,7 @@
 mod answers;
 mod incidents;
 mod known;
+mod patience;
 mod pushes;
 mod slot;
 #[cfg(test)]
@@ -23,6 +24,7 @@ mod tests;
 mod tickets;
 
 use std::collections::VecDeque;
+use std::time::SystemTime;
 
 use chat::{DataLine, NoteCode, RetryCode, ServerLine};
 
@@ -191,6 +193,9 @@ pub(crate) struct ClientSession {
     keeps_known: bool,
     keeps_incident_events: bool,
     gives_up_on_upgrades: bool,
+    gives_up_on_late_changes: bool,
+    /// Unlike a monotonic clock, this one goes on while the machine sleeps.
+    wall_clock: SystemTime,
     returns_delayed_answers: bool,
     /// Whether the client's queues are limited in bytes ([`ClientExtras::bounded_in_bytes`]).
     is_bounded: bool,
@@ -236,6 +241,8 @@ impl ClientSession {
             keeps_known: false,
             keeps_incident_events: false,
             gives_up_on_upgrades: false,
+            gives_up_on_late_changes: false,
+            wall_clock: SystemTime::UNIX_EPOCH,
             returns_delayed_answers: false,
             is_bounded: false,
             undecided: Vec::new(),
@@ -253,6 +260,7 @@ impl ClientSession {
             keeps_known,
             keeps_incident_events,
             gives_up_on_upgrades,
+            gives_up_on_late_changes,
             returns_delayed_answers,
             fetches_on_demand,
             is_bounded,
@@ -263,6 +271,7 @@ impl ClientSession {
             keeps_known,
             keeps_incident_events,
             gives_up_on_upgrades,
+            gives_up_on_late_changes,
             returns_delayed_answers,
             fetches_on_demand,
             is_bounded,
@@ -273,6 +282,11 @@ impl ClientSession {
     }
 
     // ---- what the link tells --------------------------------------------------------------------------------------
+
+    /// Sets the time for the requests, lines and pauses that follow.
+    pub(crate) fn set_wall_clock(&mut self, now: SystemTime) {
+        self.wall_clock = now;
+    }
 
     pub(crate) fn connected(&mut self) {
         self.phase = LinkPhase::Greeting;
@@ -358,10 +372,14 @@ impl ClientSession {
         let id = RequestId(self.first + self.slots.len() as u64);
         let keys = &mut self.keys;
         let prefix = &self.key_prefix;
-        let slot = RequestSlot::new(line, kept, || {
+        let mut slot = RequestSlot::new(line, kept, || {
             *keys += 1;
             format!("{prefix}.{keys}")
         });
+        if self.gives_up_on_late_changes {
+            let patience = patience::patience_for(&String::from_utf8_lossy(line), &slot.kind);
+            slot.expires_at = patience.map(|patience| self.wall_clock + patience);
+        }
         self.slots.push_back(slot);
         if !self.is_serving() {
             self.mark_answers_as_delayed();
@@ -558,6 +576,10 @@ impl ClientSession {
         }
         if self.returns_delayed_answers {
             self.settle_where(|slot| slot.is_returned);
+        }
+        if self.gives_up_on_late_changes {
+            let now = self.wall_clock;
+            self.settle_where(|slot| slot.expires_at.is_some_and(|at| at < now));
         }
         while let Some(id) = self.next_to_send() {
             self.send(id);

@@ -1,5 +1,7 @@
 //! One request of a caller, until its reply. It is repeated with the same bytes, key included.
 
+use std::time::SystemTime;
+
 use chat::{DataLine, RetryCode};
 
 use super::Reply;
@@ -61,6 +63,8 @@ pub(super) struct RequestSlot {
     refusal: Option<FinalLine>,
     /// Whether the request is to be handed back instead of being sent.
     pub(super) is_returned: bool,
+    /// The time after which the request is given up instead of being sent.
+    pub(super) expires_at: Option<SystemTime>,
     key: Option<String>,
     key_is_ours: bool,
 }
@@ -87,6 +91,7 @@ impl RequestSlot {
             received_before: 0,
             refusal: None,
             is_returned: false,
+            expires_at: None,
             key_is_ours: own_key.is_some(),
             key: own_key.or(key.map(str::to_owned)),
         }

@@ -9,6 +9,7 @@
 mod accounts;
 mod extras;
 mod incidents;
+mod patience;
 mod people;
 mod tickets;
 

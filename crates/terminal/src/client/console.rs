@@ -121,7 +121,7 @@ enum PendingRequest {
     /// A step of `/ack` or `/resolve`.
     Answer(Box<Answer>),
     /// A check whether the word with which these arguments of `/page` begin is a room. `open` is the room in which they were typed.
-    PageRoom { open: String, typed: String },
+    PageRoom { open: String, typed: String, typed_at: Timestamp },
     /// A lookup of who is on call, before this page is sent.
     PageTarget(UnsentPage),
     /// A request about a room's schedule or holds.

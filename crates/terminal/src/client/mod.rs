@@ -150,6 +150,7 @@ async fn run_session(servers: Servers, login: Option<Login>, is_raw: bool) -> Re
             extras = extras
                 .incident_events_with_replies()
                 .giving_up_on_upgrades()
+                .giving_up_on_late_changes()
                 .returning_delayed_answers()
                 .labelled(&device_label());
         }

@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use chat::limits::{INCIDENT_IDS_MAX, INCIDENTS_MAX};
 use chat::{DataLine, ErrCode, MessageId, RetryCode};
+use jiff::{SignedDuration, Timestamp};
 use plainsong_client::{Reply, Verdict};
 
 use super::{Console, PendingRequest};
@@ -15,6 +16,9 @@ use crate::client::oncall::{describe_incident, describe_severity, may_be_worse};
 use crate::client::render::{counted, refusal};
 
 const SHOWN_MAX: usize = 10 * INCIDENTS_MAX;
+
+/// An answer is not sent after this time, because its user may be gone.
+const WAIT_MAX: SignedDuration = SignedDuration::from_hours(1);
 
 /// The incidents that have been on the screen.
 #[derive(Debug, Default)]
@@ -113,6 +117,7 @@ enum Step {
 pub(super) struct Answer {
     action: Action,
     target: Target,
+    typed_at: Timestamp,
     step: Step,
     /// The incidents of the present request, and those after them.
     current: Vec<MessageId>,
@@ -183,6 +188,7 @@ impl Console {
         let answer = Answer {
             action,
             target,
+            typed_at: self.wall_clock,
             step,
             current: Vec::new(),
             waiting,
@@ -199,6 +205,12 @@ impl Console {
     pub(super) fn on_answer_reply(&mut self, mut answer: Answer, reply: &Reply, now: Instant) {
         let last = &reply.final_line;
         let step = std::mem::replace(&mut answer.step, Step::Send);
+        let has_to_send = step != Step::Send || matches!(last.verdict(), Verdict::Retry(_));
+        if has_to_send && self.wall_clock.duration_since(answer.typed_at) > WAIT_MAX {
+            return self.print_alert(
+                "your answer has waited for more than an hour, and was given up; /incidents shows what is still open",
+            );
+        }
         match (step, last.verdict(), answer.single()) {
             (Step::List(seen), Verdict::Ok, _) => return self.answer_seen(answer, &seen, reply, now),
             (Step::ReadAgain, Verdict::Ok, _) => self.shown_incidents.set_severities(reply),

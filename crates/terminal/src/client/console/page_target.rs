@@ -4,6 +4,7 @@
 use std::time::Instant;
 
 use chat::{DataLine, ErrCode, Name};
+use jiff::{SignedDuration, Timestamp};
 use plainsong_client::{Reply, Verdict};
 use plainsong_server::text::one_line;
 
@@ -14,11 +15,15 @@ use crate::client::oncall::is_for_caller;
 /// The number of other rooms that are asked who is on call.
 const OTHER_ROOMS_MAX: usize = 100;
 
+/// A page is not sent if its lookups have taken longer than this.
+const LOOKUP_MAX: SignedDuration = SignedDuration::from_mins(15);
+
 /// A page that waits to learn where somebody is on call.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct UnsentPage {
     room: String,
     text: String,
+    typed_at: Timestamp,
     /// The room whose schedule is awaited, and those to ask next.
     asked: String,
     unasked: Vec<String>,
@@ -40,7 +45,7 @@ impl Console {
             Some(room) if self.outages.has_no_reported_outage() => {
                 self.submit_as(
                     format!("oncall|{room}"),
-                    PendingRequest::PageRoom { open, typed: typed.to_owned() },
+                    PendingRequest::PageRoom { open, typed: typed.to_owned(), typed_at: self.wall_clock },
                     now,
                 );
             }
@@ -48,7 +53,18 @@ impl Console {
         }
     }
 
-    pub(super) fn on_page_room(&mut self, open: String, typed: &str, reply: &Reply, now: Instant) {
+    fn is_page_late(&self, typed_at: Timestamp) -> bool {
+        self.wall_clock.duration_since(typed_at) > LOOKUP_MAX
+    }
+
+    fn report_late_page(&mut self, typed: &str) {
+        self.print_alert(&format!("not sent, because it has waited for more than 15 minutes: /page {typed}"));
+    }
+
+    pub(super) fn on_page_room(&mut self, open: String, typed: &str, typed_at: Timestamp, reply: &Reply, now: Instant) {
+        if self.is_page_late(typed_at) {
+            return self.report_late_page(typed);
+        }
         let room = leading_room(typed).unwrap_or_default();
         match reply.final_line.verdict() {
             Verdict::Ok => self.run_oncall_command_in(None, "/page", typed, now),
@@ -77,7 +93,11 @@ impl Console {
         }
         let unasked =
             self.chats.rooms().filter(|other| *other != room).take(OTHER_ROOMS_MAX).map(str::to_owned).collect();
-        self.ask_who_is_on_call(UnsentPage { asked: room.clone(), room, text, unasked, offers: Vec::new() }, now);
+        let typed_at = self.wall_clock;
+        self.ask_who_is_on_call(
+            UnsentPage { asked: room.clone(), room, text, typed_at, unasked, offers: Vec::new() },
+            now,
+        );
     }
 
     fn ask_who_is_on_call(&mut self, page: UnsentPage, now: Instant) {
@@ -104,6 +124,9 @@ impl Console {
     }
 
     pub(super) fn on_page_target(&mut self, mut page: UnsentPage, reply: &Reply, now: Instant) {
+        if self.is_page_late(page.typed_at) {
+            return self.report_late_page(&page.text);
+        }
         let on_call = reply
             .data_lines()
             .find_map(|line| if let DataLine::OnCall { name, .. } = line { Some(name) } else { None });

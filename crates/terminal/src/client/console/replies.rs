@@ -233,7 +233,9 @@ impl Console {
                 self.on_history_page(&chat, &history, &titles(reply), now);
             }
             (PendingRequest::Answer(answer), _) => self.on_answer_reply(*answer, reply, now),
-            (PendingRequest::PageRoom { open, typed }, _) => self.on_page_room(open, &typed, reply, now),
+            (PendingRequest::PageRoom { open, typed, typed_at }, _) => {
+                self.on_page_room(open, &typed, typed_at, reply, now)
+            }
             (PendingRequest::Members(room), Some(OkLine::Members { all, .. })) if self.to.as_ref() == Some(&room) => {
                 self.note_room_size(&room, all);
                 self.print_notice(&member_summary(&reply.data, all));

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod integrations;
+mod late_commands;
 mod later;
 mod look_back;
 mod message_actions;
