@@ -9,8 +9,8 @@ type Pane = import('./assets/widgets/panes.js').Pane;
 type Store = import('./assets/store/talk.js').Store;
 type Talk = import('./assets/shell/talk.js').Talk;
 
-/** A message. A reply that has arrived `isFolded` if only its thread shows it. */
-type Line = { id: number; from: string; to: string; text: string; time: number; isFolded?: boolean };
+/** A message. A reply that has arrived `isFolded` if only its thread shows it. A stored one `isCut` if its text may lack its end. */
+type Line = { id: number; from: string; to: string; text: string; time: number; isFolded?: boolean; isCut?: boolean };
 /** A mention or a followed reply, with a shortened text. `subject` is the text of its `root`, and `wasNew` its state when it was fetched. */
 type ActivityItem = Line & { chat: string; isMention: boolean; wasNew: boolean; root: number; subject?: string };
 /** A row shows its newest item. `ids` has all of them, the newest first. The row of a chat has none, but the `count` of its unread messages. */
@@ -35,11 +35,20 @@ type Action = {
   text: string;
   /** The message that it names, or one of them. Such an action is refused after a restore. */
   target?: number;
-  /** Why it was refused. */
+  /** Why it was refused, or why it `isOverdue`. A refusal `isFinal` if another try cannot help. */
   error?: string;
+  isOverdue?: boolean;
+  isFinal?: boolean;
+  /** When it was made, and when it was last confirmed or retried, by this device's clock. 0.10.0 has stored at most a `time`. */
+  typedAt?: number;
+  confirmedAt?: number;
+  /** The only tab that may send it, if its limit says so. */
+  tab?: string;
+  /** For an edit: the hash of the text from which the person started. It is empty or missing if that is unknown. */
+  base?: string;
   /** Whether a replica may have it. */
   isBegun?: boolean;
-  /** Grows while a tab is uploading it. */
+  /** Grows while a tab is uploading it, or while the tab that it needs is open. */
   touches?: number;
   time?: number;
   value?: string;
@@ -54,8 +63,12 @@ type Action = {
   seen?: Seen;
 };
 type NewAction = Pick<Action, 'kind' | 'chat'> & Partial<Omit<Action, 'account' | 'cluster'>>;
-/** A row of the outbox's table. It needs only `describe` and `toRequest`. */
+/** An action is sent only `within` this time, which `words` names. If it `needsItsTab`, closing that tab also ends the time. */
+type ActionLimit = { within: number; words: string; needsItsTab?: boolean };
+/** A row of the outbox's table. It needs only `limit`, `describe` and `toRequest`. */
 type ActionKind = {
+  /** When an action must be confirmed again: one of the `LIMITS`. */
+  limit: ActionLimit | ((action: Action) => ActionLimit);
   /** Names an action in the lists of those that wait or were refused. */
   describe(action: Action): string;
   /** Stands before the reason of a refusal. The default is "Not done". */
@@ -63,7 +76,7 @@ type ActionKind = {
   /** Reasons by their codes, where the usual ones do not fit. `explain` replaces this. */
   refusals?: Texts;
   explain?(reply: Reply, action: Action): string;
-  /** Whether a refusal counts as a success. */
+  /** Whether a refusal counts as a success. With the code `OVERDUE`: whether the action is dropped without a question. */
   isHarmless?(code: string, action: Action): boolean;
   /** Changes a copy of the message that a waiting action names. */
   preview?(item: Item, action: Action): void;
@@ -81,7 +94,9 @@ type ActionKind = {
 /** What a kind's own `send` can do. If a request is lost or refused for now, the outbox begins a new attempt. */
 type Attempt = {
   hasWaited: boolean;
-  /** Aborts when the action has left the outbox. */
+  /** The time since the person has typed it. */
+  age: number;
+  /** Aborts when the action has left the outbox, or is overdue. */
   signal: AbortSignal;
   /** The default key is that of the action. */
   ask(fields: Fields, done: Done, key?: string): void;
@@ -90,7 +105,7 @@ type Attempt = {
   finish(reply: ActionReply): void;
 };
 /** The reply to an action, with what its kind has added. */
-type ActionReply = Reply & Partial<Outcome> & { isInDoubt?: boolean };
+type ActionReply = Reply & Partial<Outcome> & { isInDoubt?: boolean; isFinal?: boolean };
 /** The `problem` is empty unless the action was refused. */
 type ActionResult = ActionReply & { problem: string };
 /** What the outbox needs from the conversation. `recheck` fetches a chat's messages again. */
@@ -150,6 +165,7 @@ type Item = Line &
     /** Says what waits in the outbox for this message. */
     waitingLabel?: string;
     error?: string;
+    isOverdue?: boolean;
     isNext?: boolean;
     isMine?: boolean;
     quoted?: Line | null;
@@ -313,6 +329,9 @@ type Flight = {
   key: string;
   due?: number;
   isAct?: boolean;
+  /** For a change that must not come late: when it was made, by this device's clock, and its last field if that counts from then. */
+  typedAt?: number;
+  duration?: string | number;
   isEntry?: boolean;
   isOnce?: boolean;
   isQuiet?: boolean;

@@ -71,6 +71,24 @@ fn each_action_in_a_browser_takes_effect_once_or_is_shown_as_refused() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn an_action_that_has_waited_too_long_needs_a_confirmation() {
+    browse("connection/overdue-actions.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn an_edit_in_a_browser_neither_cuts_a_message_nor_overwrites_a_later_one() {
+    browse("connection/edits.mjs");
+}
+
+#[test]
+#[ignore = "needs the previous release and Chromium"]
+fn old_tabs_and_what_they_have_stored_cause_no_late_action_and_no_cut_text() {
+    browse("connection/old-tabs.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_signs_out_at_all_addresses_and_keeps_releases_apart() {
     browse("connection/addresses.mjs");
 }

@@ -1,10 +1,12 @@
 // @ts-check
-// The outbox: tabs that share it, its order, refusals, restores, and what release 0.9.0 has stored.
+// The outbox: tabs that share it, its order, refusals, restores, limits, and the texts that release 0.9.0 has stored.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { endSnooze } from '../../../crates/web/assets/features/oncall/incident-actions.js';
+import { countDown } from '../../../crates/web/assets/connection/durations.js';
+import { LIMITS } from '../../../crates/web/assets/store/action-limits.js';
 import { loadActions } from '../../../crates/web/assets/store/action-storage.js';
 import { Fake } from '../support/fake.mjs';
 import { Page, joined, numbers } from '../support/pages.mjs';
@@ -38,18 +40,25 @@ function greetWith(fake, ...ids) {
   fake.connect = (...all) => Object.assign(connect(...all), { queue: [`hello|1|1|fake|${ids.length > 1 ? ids.shift() : ids[0]}`] });
 }
 
-test('at random: two tabs that share the outbox send each message once and in order, and the last edit wins', () => {
+test('at random: two tabs that share the outbox send each message once and in order, and lose no edit', () => {
   for (let seed = 0; seed < Number(process.env.PAGE_SEEDS ?? 30); seed++) {
     const random = numbers(seed * 7919);
     const { fake, ann, ids, said } = start('first');
     const tabs = [ann, openTab(ann)];
     const typed = ['first'];
+    /** @type {string[][]} */
+    const [edits, applied] = [[], []];
+    const edit = fake.do_edit;
+    fake.do_edit = (connection, args, account) => (
+      args[0] === `${ids[0]}` && applied.push(args[1]),
+      edit.call(fake, connection, args, account)
+    );
     for (let step = 0; step < 150; step++) {
       const tab = tabs[Math.floor(random() * 2)];
       const dice = random();
       if (dice < 0.2) tab.talk.onOutboxStored(tab.now);
       if (dice < 0.1) tab.talk.messages.say(`${typed[typed.push(`line ${step}`) - 1]}`, tab.now);
-      else if (dice < 0.15) tab.talk.messages.edit(ids[0], (typed[0] = `edit ${step}`));
+      else if (dice < 0.15) tab.talk.messages.edit(ids[0], edits[edits.push(`edit ${step}`) - 1]);
       else if (dice < 0.25) tab.cut();
       else if (dice < 0.28) reload(tab);
       else if (dice < 0.3) fake.hasQuorum = !fake.hasQuorum;
@@ -63,7 +72,15 @@ test('at random: two tabs that share the outbox send each message once and in or
       tab.talk.onOutboxStored(tab.now);
       tab.settle();
     }
-    assert.deepEqual([said(), ...tabs.map((tab) => tab.texts()), loadActions(ann.keep)], [typed, typed, typed, []], `seed ${seed}`);
+    typed[0] = applied.at(-1) ?? typed[0];
+    assert.deepEqual([said(), ...tabs.map((tab) => tab.texts())], [typed, typed, typed], `seed ${seed}`);
+    // A tab that has not heard of the other one's edit starts from an outdated text.
+    const refused = loadActions(ann.keep).map(({ text, isFinal }) => isFinal && text);
+    assert.deepEqual(
+      [[...applied, ...refused].sort(), applied],
+      [edits.toSorted(), edits.filter((text) => applied.includes(text))],
+      `seed ${seed}`,
+    );
   }
 });
 
@@ -141,7 +158,9 @@ test('a small action passes a bulky one only if that is merely slow', () => {
   for (const trouble of ['none', 'a setback', 'an outage']) {
     const { ann, said } = start();
     const { outbox, messages } = ann.talk;
-    outbox.define({ bulky: { describe: () => '', isBulky: true, send: (_, { onSetback }) => trouble === 'a setback' && onSetback() } });
+    outbox.define({
+      bulky: { limit: LIMITS.day, describe: () => '', isBulky: true, send: (_, { onSetback }) => trouble === 'a setback' && onSetback() },
+    });
     outbox.add({ kind: 'bulky', chat: '#ops' });
     messages.say('small', ann.now);
     assert.deepEqual(said(), []);
@@ -157,7 +176,8 @@ test('a tab leaves a bulky action alone for as long as another one is sending it
   other.settle();
   /** @type {Page[]} */
   const senders = [];
-  for (const tab of [ann, other]) tab.talk.outbox.define({ bulky: { describe: () => '', isBulky: true, send: () => senders.push(tab) } });
+  for (const tab of [ann, other])
+    tab.talk.outbox.define({ bulky: { limit: LIMITS.day, describe: () => '', isBulky: true, send: () => senders.push(tab) } });
   ann.talk.outbox.add({ kind: 'bulky', chat: '#ops' });
   for (let second = 0; second < 10; second++) {
     other.talk.onOutboxStored(other.now);
@@ -219,7 +239,7 @@ for (const ids of [['restored'], ['-', 'restored']]) {
   });
 }
 
-test('what 0.9.0 has stored is sent once, under its keys', () => {
+test('the texts that 0.9.0 has stored are kept, and are sent once after a confirmation', () => {
   const { fake, ann, ids, said } = start('typo', 'other');
   const device = fake.connect();
   for (const request of ['login|ann|secret', '@a|send|#ops|arrived', 'trigger|#ops|||disk']) device.write(request);
@@ -233,7 +253,6 @@ test('what 0.9.0 has stored is sent once, under its keys', () => {
     drafts: { 'draft #ops': 'half' },
     actions: [page],
   });
-  ann.keep.set('marked', { '#ops': ids[1] });
   ann.tab.set('lines', [
     toLine('b', 'both'),
     { ...toLine('c', 'reply'), original: ids[0] },
@@ -246,11 +265,99 @@ test('what 0.9.0 has stored is sent once, under its keys', () => {
   ann.tab.set('incidentActions', [page, { fields: ['acknowledge', `${incident}`], key: 'k', time: 1 }]);
   for (let load = 0; load < 2; load++) ann.reload().login.readStored();
   ann.settle();
-  assert.deepEqual(said(), ['fixed', 'other', 'arrived', 'disk', 'help', 'both', 'reply']);
-  assert.deepEqual([fake.said.at(-1)?.original, fake.said[1].reactions?.size, fake.oncall.stored[0].state], [ids[0], 1, 'acknowledged']);
+  const overdue = ann.talk.outbox.refused.filter(({ isOverdue }) => isOverdue);
+  assert.equal(`${overdue.map(({ text }) => text)}`, 'both,reply,fixed,help');
+  for (const { key } of overdue) {
+    ann.talk.outbox.retry(key);
+    ann.settle();
+  }
+  assert.deepEqual(said(), ['fixed', 'other', 'arrived', 'disk', 'both', 'reply', 'help']);
+  assert.deepEqual([fake.said.at(-2)?.original, fake.oncall.stored[0].state], [ids[0], 'triggered']);
   assert.deepEqual(
     loadActions(ann.keep).map(({ text, target, error }) => [text, target, error]),
     [['refused', 9, 'No.']],
   );
-  assert.deepEqual([ann.tab.get('draft #ops'), ann.talk.unreadMarks.all.get('#ops')], ['half', ids[1]]);
+  assert.equal(ann.tab.get('draft #ops'), 'half');
+});
+
+test('a row without a limit is not accepted', () => {
+  const row = /** @type {any} */ ({ describe: () => '', toRequest: () => ['ping'] });
+  assert.throws(() => start().ann.talk.outbox.define({ row }), /no limit/);
+});
+
+test('each kind of action is held after its limit, also if the clock was set back', (context) => {
+  const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
+  /** @type {[number, Omit<NewAction, 'chat'>[]][]} */
+  const cases = [
+    [minute, ['deleteRoom', 'private', 'removeMember', 'leave'].map((kind) => ({ kind }))],
+    [15 * minute, [{ kind: 'page' }, { kind: 'answer', fields: ['escalate', 1] }]],
+    [hour, ['archive', 'block', 'defaultLevel', 'topicBy'].map((kind) => ({ kind }))],
+    [hour, ['acknowledge', 'resolve'].map((op) => ({ kind: 'answer', fields: [op, 1] }))],
+    [day, ['message', 'edit', 'reaction', 'pin', 'topic', 'remind', 'later', 'absence', 'profile'].map((kind) => ({ kind }))],
+    [day, ['unread', 'level', 'star', 'follow', 'endSnooze'].map((kind) => ({ kind, target: 1 }))],
+    [day, [{ kind: 'answer', fields: ['acknowledge', 1, '2d'] }]],
+    [7 * day, ['delete', 'private', 'block'].map((kind) => ({ kind, isOn: true }))],
+  ];
+  const typedAt = 100 * day;
+  context.mock.timers.enable({ apis: ['Date'] });
+  for (const [limit, actions] of cases) {
+    for (const direction of [1, -1]) {
+      context.mock.timers.setTime(typedAt);
+      const { ann } = start();
+      ann.cut();
+      ann.talk.outbox.add(...actions.map((action) => ({ ...action, chat: '#ops' })));
+      for (const late of [0, 1]) {
+        context.mock.timers.setTime(typedAt + direction * (limit + late));
+        ann.talk.tick((ann.now += 1000));
+        assert.equal(ann.talk.outbox.refused.length, late * actions.length, JSON.stringify(actions));
+      }
+    }
+  }
+});
+
+test('an overdue action that the person has not asked for is dropped, and one from before a restore cannot be confirmed', (context) => {
+  context.mock.timers.enable({ apis: ['Date'], now: 1 });
+  const { fake, ann, ids } = start('one');
+  ann.cut();
+  ann.talk.outbox.add({ kind: 'unread', chat: '#ops' });
+  ann.talk.messages.edit(ids[0], 'edited');
+  context.mock.timers.tick(LIMITS.week.within);
+  ann.talk.tick(ann.now);
+  greetWith(fake, 'restored');
+  ann.settle();
+  assert.match(`${ann.talk.outbox.actions.map(({ text, error }) => `${text}: ${error}`)}`, /^edited: The server was restored[^,]*,[^,]*$/);
+});
+
+test('a tab that has slept does not hold what another has confirmed meanwhile', (context) => {
+  context.mock.timers.enable({ apis: ['Date'], now: 1 });
+  const { ann, said } = start();
+  ann.cut();
+  ann.talk.messages.say('hello', ann.now);
+  context.mock.timers.tick(LIMITS.week.within);
+  const other = openTab(ann);
+  other.talk.outbox.retry(other.talk.outbox.refused[0].key);
+  ann.talk.outbox.pump();
+  ann.settle();
+  assert.deepEqual(said(), ['hello']);
+});
+
+test('a duration loses the time that it has waited', () => {
+  /** @type {[string, number, string | undefined][]} */
+  const cases = [
+    ['2h', 2, '2h'],
+    ['2h', 600, '110m'],
+    ['10m', 30, '570s'],
+    ['10m', 590, '60s'],
+    ['30s', 10, '30s'],
+    ['10m', 600, undefined],
+    ['2027-01-04T09:00', 600, '2027-01-04T09:00'],
+  ];
+  for (const [typed, seconds, left] of cases) assert.equal(countDown(typed, seconds * 1000, 60), left, `${typed} after ${seconds} s`);
+});
+
+test('the stored copy of a chat leaves out older messages, and never cuts one', () => {
+  const texts = Array.from({ length: 8 }, (_, at) => `${at}`.repeat(7000));
+  const { ann } = start(...texts);
+  reload(ann);
+  assert.deepEqual(ann.texts(), texts.slice(-6));
 });

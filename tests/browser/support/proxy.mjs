@@ -8,6 +8,8 @@ export class Proxy {
   loseEvery = 0;
   answers = 0;
   lost = 0;
+  /** Chooses other answers to lose. @type {((bytes: Buffer | string) => boolean) | undefined} */
+  isLost;
   /** Pages have no network. */
   isCut = false;
   /** @type {Set<net.Socket>} */
@@ -30,6 +32,7 @@ export class Proxy {
     for (const socket of [client, replica]) socket.on('error', end).on('close', end);
     client.pipe(replica);
     replica.on('data', (bytes) => {
+      if (this.isLost?.(bytes)) return end();
       const isAnswer = bytes.includes('|ok|sent|') || bytes.includes('|ok|queued|');
       if (isAnswer && this.loseEvery && (this.answers += 1) % this.loseEvery === 0) {
         this.lost += 1;

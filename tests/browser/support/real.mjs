@@ -31,11 +31,13 @@ let started;
  * Starts three replicas with the default timeouts, each behind a proxy.
  * @param {object} [settings] are added to the config
  * @param {{ hosts?: string[], after_seconds?: number }} [push] overrides the section `push`
+ * @param {string} [program] replaces the one under test
  */
-export async function startReplicas(settings = {}, push = {}) {
+export async function startReplicas(settings = {}, push = {}, program = undefined) {
   started = await startCluster(3, async (cluster) => {
     for (const { id, port, web } of cluster.replicas) replicas.push({ id, port, web, door: await freePort() });
     cluster.webUrlOf = ({ id }) => new URL(url(id)).origin;
+    for (const replica of cluster.replicas) replica.program = program;
     cluster.isPatient = false;
     cluster.more = settings;
     Object.assign(cluster.push, push);

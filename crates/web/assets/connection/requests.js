@@ -1,10 +1,13 @@
 // @ts-check
 // The requests of a conversation that have no answer yet. What is refused for now is asked again. Pure.
 
+import { PAGER_SECONDS_MIN, countDown } from './durations.js';
 import { request } from './wire.js';
 
 /** What was refused for now is asked again after this time. */
 const AGAIN = 1000;
+/** A change with a `typedAt` is given up after this time. */
+const CHANGE_WAIT_MAX = 15 * 60_000;
 /** Here another replica serves. */
 const ELSEWHERE = ['DRAINING', 'NOT_READY', 'DISK_FULL'];
 /** The codes of a replica that cannot reach a leader. */
@@ -13,6 +16,15 @@ export const CUT_OFF = ['NO_LEADER', 'NO_QUORUM'];
 const LOCAL = ['ack', 'ping', 'status', 'typing', 'who'];
 /** The replies to so many polled requests are remembered. */
 const POLLED_MAX = 100;
+
+/** Returns the fields with which a request is sent now, or nothing if it is too late for it. @param {Fields} fields @param {Partial<Flight>} flight */
+function updateFields(fields, { typedAt, duration }) {
+  const age = typedAt ? Math.abs(Date.now() - typedAt) : 0;
+  if (age > CHANGE_WAIT_MAX) return undefined;
+  if (!duration) return fields;
+  const left = countDown(duration, age, PAGER_SECONDS_MIN);
+  return left === undefined ? undefined : [...fields.slice(0, -1), left];
+}
 
 export class Requests {
   /** Those that were written, in their order. @type {Flight[]} */
@@ -44,7 +56,11 @@ export class Requests {
     const { now, isIn } = this.talk;
     const due = this.later.filter((flight) => Number(flight.due) <= now && (isIn || flight.isEntry));
     this.later = this.later.filter((flight) => !due.includes(flight));
-    due.forEach(({ fields, done, ...more }) => this.ask(fields, done, more));
+    for (const { fields, done, ...more } of due) {
+      const current = updateFields(fields, more);
+      if (current) this.ask(current, done, more);
+      else done({ code: 'TOO_LATE', data: [] });
+    }
   }
 
   /**

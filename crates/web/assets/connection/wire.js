@@ -144,6 +144,7 @@ const SENTENCES = {
   MAILBOX_FULL: 'Their mailbox is full. Try again when they have read their messages.',
   FORBIDDEN: 'Only the owner of the room may do that.',
   TOO_MANY: 'A limit of the server has been reached. Ask its operator.',
+  TOO_LATE: 'It waited too long for the servers, and was given up. Check whether it was done, and try again if not.',
   UPGRADING: 'This is not available until all servers are upgraded.',
 };
 

@@ -8,6 +8,7 @@ import { keepPastedLinks } from './paste-links.js';
 import { confirmReach, mayReachMany, offerTeams } from './team-mentions.js';
 import { isComposing, isTouch, put } from '../widgets/dom.js';
 import { appendToDraft } from '../store/drafts.js';
+import { hashBase } from '../store/edits.js';
 import { directionOf } from '../store/text/direction.js';
 import { findEmoji } from '../store/text/emoji.js';
 import { endsInCode } from '../store/text/fences.js';
@@ -64,7 +65,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
   let chat = '';
   /** The message that is answered. Its text is not kept: it may be erased. @type {{ id: number, from: string, cluster?: string } | undefined} */
   let reply;
-  /** The message that is corrected, and its next text. Reply and draft wait meanwhile. @type {{ id: number, text: string, cluster?: string } | undefined} */
+  /** The message that is corrected, and its next text. Reply and draft wait meanwhile. @type {{ id: number, text: string, base?: string, cluster?: string } | undefined} */
   let edit;
   /** The text whose mentions of rooms have been counted or agreed to, and whether that is under way. */
   let [counted, isCounting] = ['', false];
@@ -121,8 +122,9 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
   }
 
   /** @param {Partial<Item>} item */
-  function correct({ id = 0, text = '' }) {
-    if (edit?.id !== id) edit = { id, text: text.replaceAll(BREAK, '\n'), cluster: talk.cluster };
+  function correct({ id = 0, text = '', isCut }) {
+    if (isCut) return acts.fail('Only the beginning of this message is on this device. Edit it when the servers are back.');
+    if (edit?.id !== id) edit = { id, text: text.replaceAll(BREAK, '\n'), base: hashBase(text), cluster: talk.cluster };
     fill();
     message.focus();
   }
@@ -148,7 +150,9 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     const problem = await command;
     if (!problem) return;
     acts.fail(problem);
-    if (chat === typedIn && !message.value && !edit) fill(typed);
+    // An overdue command is still in the outbox, and a second one could take effect as well.
+    const isKept = talk.outbox.refused.some(({ isOverdue, error }) => isOverdue && error === problem);
+    if (chat === typedIn && !message.value && !edit && !isKept) fill(typed);
   }
 
   /** A text that begins like a login may be one that was meant for another window, or a report such as `/login is broken`. */
@@ -183,7 +187,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     if (isCounting) return;
     if (!edit && message.value !== counted && mayReachMany(talk, typed)) return askAboutReach();
     if (talk.messages.needsConfirmation(message.value)) return askAboutPassword();
-    if (!(edit ? talk.messages.edit(edit.id, message.value) : files.send(pane, message.value, original))) return;
+    if (!(edit ? talk.messages.edit(edit.id, message.value, edit.base ?? '') : files.send(pane, message.value, original))) return;
     message.value = counted = '';
     if (!edit) acts.sent();
     end();

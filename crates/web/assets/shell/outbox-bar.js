@@ -1,8 +1,9 @@
 // @ts-check
-// The bar at the top that shows the outbox wherever the person is: the refused actions that are not in sight anyway, and during an
-// outage, all that waits.
+// The bar at the top that shows the outbox wherever the person is: the refused and overdue actions that are not in sight anyway,
+// and during an outage, all that waits.
 
 import { BREAK, inside } from '../connection/wire.js';
+import { labelRetry } from '../store/action-limits.js';
 import { copyButton } from '../widgets/copy-button.js';
 import { $, all, button, counting, el, put, said, sync } from '../widgets/dom.js';
 
@@ -40,7 +41,7 @@ export function setUpOutboxBar(talk, { changed, moveToDraft, showNotice }, isInS
     // An open dialog covers the bar.
     if (all('dialog[open]').length) showNotice(reason);
     const buttons = [
-      outbox.isOutdated(action) ? '' : button('Try again', { onclick: () => outbox.retry(key) }),
+      outbox.isOutdated(action) || action.isFinal ? '' : button(labelRetry(action), { onclick: () => outbox.retry(key) }),
       text && (talk.chats.get(chat) ? makeDraftButton(action) : copyButton(toPlainText(action), 'Copy the text')),
       button('Discard', { onclick: () => outbox.discard(key) }),
     ];
@@ -53,12 +54,14 @@ export function setUpOutboxBar(talk, { changed, moveToDraft, showNotice }, isInS
 
   /** @param {boolean} isOutage */
   return function draw(isOutage) {
-    const refused = outbox.refused.filter((action) => !isInSight(action));
+    const rank = (/** @type {Action} */ action) => (outbox.kindOf(action).isUrgent ? 0 : 1);
+    // A phone shows only two rows at a time, and a page that was not sent must be one of them.
+    const refused = outbox.refused.filter((action) => !isInSight(action)).sort((a, b) => rank(a) - rank(b));
     $('refusedactions').hidden = !refused.length;
-    // A row is made again when its buttons change.
+    // A row is made again when its reason or its buttons change.
     const rows = refused
       .slice(0, SHOWN_MAX)
-      .map((action) => ({ key: `${action.key} ${action.order} ${Boolean(talk.chats.get(action.chat))}`, action }));
+      .map((action) => ({ key: `${action.key} ${action.order} ${action.error} ${Boolean(talk.chats.get(action.chat))}`, action }));
     sync($('refusedactions'), rows, ({ action }) => makeRefusedRow(action));
 
     const waiting = isOutage ? outbox.waiting : [];

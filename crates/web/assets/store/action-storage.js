@@ -3,17 +3,37 @@
 // An action holds no text of other people, so it can outlast a lost login. Pure.
 
 const PREFIX = 'outbox ';
+/** A tab of 0.10.0 leaves an action alone if its stored kind begins with this. */
+const CHECKED = 'checked ';
 
 /** Returns the stored actions of all accounts. @param {Keep} keep @returns {Action[]} */
-export const loadActions = (keep) => keep.names().flatMap((name) => (name.startsWith(PREFIX) ? keep.get(name, []) : []));
+export const loadActions = (keep) =>
+  keep
+    .names()
+    .flatMap((name) => (name.startsWith(PREFIX) ? keep.get(name, []) : []))
+    .map((action) => ({ ...action, kind: `${action.kind}`.replace(CHECKED, '') }));
 
 export class ActionStorage {
   #keep;
+  #tab;
+  #createKey;
+  #tabId = '';
 
-  /** @param {Keep} keep @param {string} account */
-  constructor(keep, account) {
+  /** @param {Keep} keep what all tabs see @param {Keep} tab @param {string} account @param {() => string} createKey */
+  constructor(keep, tab, account, createKey) {
     this.#keep = keep;
+    this.#tab = tab;
+    this.#createKey = createKey;
     this.account = account;
+  }
+
+  /** Names this tab until it is closed, also after a reload. */
+  get tabId() {
+    if (!this.#tabId) {
+      this.#tabId = this.#tab.get('id') ?? this.#createKey();
+      this.#tab.set('id', this.#tabId);
+    }
+    return this.#tabId;
   }
 
   /** Whether the storage still belongs to this account. Another tab may have signed out, or signed in as somebody else. */
@@ -30,9 +50,9 @@ export class ActionStorage {
     return this.#keep.sizeOf(PREFIX + key) > 0;
   }
 
-  /** Returns whether the action is stored now. The storage may be full. @param {Action} action */
-  save(action) {
-    if (this.isOwn) this.#keep.set(PREFIX + action.key, action);
+  /** Returns whether the action is stored now. The storage may be full. @param {Action} action @param {boolean} [needsChecks] */
+  save(action, needsChecks = false) {
+    if (this.isOwn) this.#keep.set(PREFIX + action.key, needsChecks ? { ...action, kind: CHECKED + action.kind } : action);
     return this.has(action.key);
   }
 
@@ -41,16 +61,13 @@ export class ActionStorage {
     this.#keep.set(PREFIX + key);
   }
 
-  /**
-   * Deletes the actions of other accounts, converts what release 0.9.0 has stored, and returns all actions of this account.
-   * @param {Keep} tab @param {() => string} createKey
-   */
-  adopt(tab, createKey) {
+  /** Deletes the actions of other accounts, converts the texts that release 0.9.0 has stored, and returns all actions of this account. */
+  adopt() {
     for (const { account, key } of loadActions(this.#keep)) if (account !== this.account) this.remove(key);
     const actions = new Map(this.load().map((action) => [action.key, action]));
     let order = Math.max(0, ...[...actions.values()].map((action) => action.order));
-    for (const old of takeOldActions(this.#keep, tab, this.account)) {
-      const action = { text: '', ...old, key: old.key ?? createKey(), order: ++order, account: this.account, cluster: '' };
+    for (const old of takeOldTexts(this.#keep, this.#tab, this.account)) {
+      const action = { text: '', ...old, order: ++order, account: this.account, cluster: '' };
       if (actions.has(action.key)) continue;
       actions.set(action.key, action);
       this.save(action);
@@ -60,38 +77,23 @@ export class ActionStorage {
 }
 
 /**
- * Removes and converts what 0.9.0 has stored for one tab, and what its closed tabs have left. Each keeps its key, because it may have
- * been sent.
- * @param {Keep} keep @param {Keep} tab @param {string} account @returns {NewAction[]}
+ * Removes what 0.9.0 has stored for one tab and what its closed tabs have left, and returns the messages, edits and pages among that.
+ * Each keeps its key, because it may have been sent.
+ * @param {Keep} keep @param {Keep} tab @param {string} account @returns {(NewAction & { key: string })[]}
  */
-function takeOldActions(keep, tab, account) {
+function takeOldTexts(keep, tab, account) {
   const { lines = [], actions = [], ...left } = keep.get('left')?.of === account ? keep.get('left') : {};
-  const converted = [
-    ...[...lines, ...tab.get('lines', [])].map(convertLine),
-    ...tab.get('acts', []).map(convertEditOrReaction),
-    ...[...actions, ...tab.get('incidentActions', [])].map(convertIncidentAction),
-    ...Object.entries(keep.get('marked', {})).map(([chat, target]) => ({ kind: 'unread', chat, target })),
-  ];
+  const converted = [];
+  // A refused reply has lost its `original`, but not its `thread`.
+  for (const { original, ...line } of [...lines, ...tab.get('lines', [])]) {
+    converted.push({ ...line, kind: 'message', target: original ?? line.thread, isBegun: true });
+  }
+  for (const { fields, key } of [...tab.get('acts', []), ...actions, ...tab.get('incidentActions', [])]) {
+    const [op, subject, value, , text] = fields;
+    if (op === 'edit') converted.push({ kind: 'edit', key, chat: '', target: Number(subject), text: value, isBegun: true });
+    if (op === 'trigger') converted.push({ kind: 'page', key, chat: subject, value, text, isBegun: true });
+  }
   if (left.of) keep.set('left', left);
-  keep.set('marked');
   for (const name of ['lines', 'acts', 'incidentActions']) tab.set(name);
   return converted;
-}
-
-/** A refused reply has lost its `original`, but not its `thread`. @param {NewAction & { original?: number }} line @returns {NewAction} */
-const convertLine = ({ original, ...line }) => ({ ...line, kind: 'message', target: original ?? line.thread });
-
-/** These do not say in which chat they were made. @param {{ fields: Fields, key: string }} act @returns {NewAction} */
-function convertEditOrReaction({ fields: [op, id, value], key }) {
-  const action = { key, chat: '', target: Number(id), isBegun: true };
-  return op === 'edit'
-    ? { ...action, kind: 'edit', text: `${value}` }
-    : { ...action, kind: 'reaction', value: `${value}`, isOn: op === 'react' };
-}
-
-/** @param {{ fields: Fields, key: string, time?: number, seen?: Seen }} action @returns {NewAction} */
-function convertIncidentAction({ fields, key, time, seen }) {
-  const [op, subject, name, , text] = fields.map(String);
-  if (op === 'trigger') return { kind: 'page', key, chat: subject, value: name, text, isBegun: true };
-  return { kind: 'answer', key, chat: '', target: parseInt(subject), fields, time, seen, isBegun: true };
 }

@@ -6,10 +6,9 @@ const DRAFT = /^(draft|reply|edit) /;
 
 /** The page ends, or is only loaded again. @param {Keep} keep what all tabs see @param {Keep} tab @param {string} me */
 export function leaveDrafts(keep, tab, me) {
-  // A tab of 0.9.0 may have left more than drafts.
-  const { drafts = {}, lines = [], actions = [] } = keep.get(LEFT)?.of === me ? keep.get(LEFT) : {};
-  for (const name of tab.names()) if (DRAFT.test(name)) drafts[name] = tab.get(name);
-  keep.set(LEFT, Object.keys(drafts).length + lines.length + actions.length ? { of: me, drafts, lines, actions } : undefined);
+  const left = keep.get(LEFT)?.of === me ? keep.get(LEFT) : { of: me, drafts: {} };
+  for (const name of tab.names()) if (DRAFT.test(name)) left.drafts[name] = tab.get(name);
+  if (Object.keys(left.drafts).length) keep.set(LEFT, left);
 }
 
 /** Takes the drafts that closed tabs of this account have left. @param {Keep} keep @param {Keep} tab @param {string} me */

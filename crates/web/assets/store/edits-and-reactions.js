@@ -5,6 +5,9 @@
 const ABOUT = ['file', 'replied', 'broadcast', 'mentioned', 'oncall_mention', 'edited', 'reacted', 'unreacted'];
 
 export class About {
+  /** The last message that a reply has described as edited. */
+  lastEdited = 0;
+
   /** @param {Store} talk */
   constructor(talk) {
     this.talk = talk;
@@ -21,6 +24,10 @@ export class About {
     // In a history, `edited` has no text.
     const [, id, text] = (what === 'edited' && value.match(/^(\d+)\|(.+)/s)) || [];
     if (text) talk.logs.amend([Number(id)], text);
+    else if (what === 'edited') this.lastEdited = Number(value);
+    // The reply to a read of one message, as before an edit, may still have this reaction.
+    const isReading = talk.requests.flights.some(({ fields, log }) => fields[0] === 'thread' && !log);
+    if (what === 'unreacted' && isReading && talk.logs.get(name)) talk.logs.checkNext(name);
     // The events of an answer for another log would look like changes.
     const filling = talk.requests.flights[0]?.log;
     for (const log of talk.logs.list(name)) if (log.asked && (filling ?? log) === log) log.events.push(event);

@@ -7,7 +7,7 @@
 // A line that was erased or corrected does not come back: not from the browser's storage, and not from an answer that its event
 // has overtaken.
 
-import { amend, copyOf, save, saved } from './recent-messages.js';
+import { amend, copyOf, restore, save, saved } from './recent-messages.js';
 import { Log } from './log.js';
 import { message, sentence } from '../connection/wire.js';
 
@@ -377,8 +377,8 @@ export class Logs {
       this.stored = stored;
       return;
     }
-    const lines = !log.from && !log.unfolded.length && saved(talk.keep)[talk.open];
-    if (!Array.isArray(lines) || !lines.length) return;
+    const lines = log.from || log.unfolded.length ? [] : restore(talk.keep, talk.open);
+    if (!lines.length) return;
     log.lines = lines.filter(({ original }) => !original);
     log.folded = lines.filter(({ original }) => original);
     for (const { id, original } of log.folded) log.know(id).original = original;

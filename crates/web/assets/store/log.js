@@ -115,6 +115,7 @@ export class Log {
     let at = this.lines.length;
     while (at > 0 && this.lines[at - 1].id > line.id) at--;
     const same = this.lines[at - 1];
+    if (same?.id === line.id && !line.isCut) delete same.isCut;
     if (same?.id === line.id) Object.assign(same, line);
     else this.lines.splice(at, 0, line);
   }
@@ -203,6 +204,7 @@ export class Log {
     const all = new Set(ids);
     for (const line of [...this.lines, ...this.overtaking, ...this.folded, ...this.originals.values()]) {
       if (!line || !all.has(line.id)) continue;
+      delete line.isCut;
       if (text) line.text = text;
       else if (this.originals.has(line.id)) this.originals.set(line.id, null);
     }
@@ -361,9 +363,9 @@ export function view(log, waiting, me, mark, now) {
     add(line, { key: line.key ?? `${line.id}` });
   }
   begin(Infinity);
-  for (const { key, text, time = now, error, target: original } of log.isLive ? waiting : []) {
+  for (const { key, text, time = now, error, isOverdue, target: original } of log.isLive ? waiting : []) {
     // A clock that is behind must not put it under yesterday.
-    add(/** @type {Item} */ ({ key, text, original, time: Math.max(time, last.time ?? 0), from: me }), { state: error ? 'failed' : 'sending', error });
+    add(/** @type {Item} */ ({ key, text, original, time: Math.max(time, last.time ?? 0), from: me }), { state: error ? 'failed' : 'sending', error, isOverdue });
   }
   return /** @type {Item[]} */ (items);
 }

@@ -2,6 +2,8 @@
 // What a person does with messages: writing, editing, reacting and deleting. Each goes into the outbox, and has its row here. Pure.
 
 import { BLOCKED, asText, commandIn, isTooLong, mayHoldPassword, sentence } from '../connection/wire.js';
+import { LIMITS } from './action-limits.js';
+import { hashBase, sendEdit } from './edits.js';
 import { plain } from './log.js';
 import { pieces } from './text/pieces.js';
 
@@ -14,6 +16,7 @@ import { pieces } from './text/pieces.js';
  * @property {Pick<Store['threads'], 'folds' | 'onErased'>} threads
  * @property {() => { open: string, me: string }} getPlace the open chat, and the account
  * @property {(text: string) => void} showNotice
+ * @property {(id: number) => boolean} wasEdited tells of the message that was just read
  * @property {(line: Line) => void} onSent
  * @property {(before: string, after: string) => void} onEdited
  */
@@ -33,6 +36,7 @@ export class Messages {
   /** @type {Record<string, ActionKind>} */
   kinds = {
     message: {
+      limit: LIMITS.day,
       describe: ({ target }) => (target ? 'Reply' : 'Message'),
       failure: 'Not sent',
       refusals: { ...BLOCKED, NO_SUCH_MESSAGE: 'The message that you replied to does not exist any more.' },
@@ -41,14 +45,16 @@ export class Messages {
       onDone: (action, reply) => this.#onSent(action, reply),
     },
     edit: {
+      limit: LIMITS.day,
       describe: () => 'Edit a message',
       failure: 'Not saved',
       refusals: BLOCKED,
-      toRequest: ({ target = 0, text }) => ['edit', target, text],
+      send: (action, attempt) => sendEdit(action, attempt, this.#needs.wasEdited),
       preview: (item, { text }) => Object.assign(item, { text, state: 'sending' }),
       onDone: (action) => this.#onEdited(action),
     },
     reaction: {
+      limit: LIMITS.day,
       describe: ({ isOn, value }) => (isOn ? `React with ${value}` : `Remove the reaction ${value}`),
       refusals: BLOCKED,
       toRequest: ({ isOn, target = 0, value = '' }) => [isOn ? 'react' : 'unreact', target, value],
@@ -56,6 +62,7 @@ export class Messages {
       onDone: (action) => this.#learn(action, action.isOn ? 'reacted' : 'unreacted', `${action.target}|${action.value}`),
     },
     delete: {
+      limit: LIMITS.week,
       describe: () => 'Delete a message',
       failure: 'Not deleted',
       refusals: { FORBIDDEN: 'You may not delete this message.' },
@@ -154,19 +161,25 @@ export class Messages {
   /** Takes a message out of the outbox if no replica can have it, and returns whether it has. @param {string} key */
   takeBack(key) {
     const action = this.#needs.outbox.actions.find((one) => one.key === key);
-    if (!action || (action.isBegun && !action.error)) return false;
+    if (!action || (action.isBegun && (!action.error || action.isOverdue))) return false;
     this.#needs.outbox.discard(key);
     return true;
   }
 
-  /** Changes the text of a message, and returns whether it could. @param {number} target @param {string} typed */
-  edit(target, typed) {
+  /**
+   * Changes the text of a message, and returns whether it could.
+   * @param {number} target @param {string} typed @param {string} [base] the hash of the text from which the person started, by default the shown one
+   */
+  edit(target, typed, base) {
+    const shown = this.#findShown(target).text;
+    base ??= shown && hashBase(shown);
     const text = asText(typed);
     const isLong = pieces(text).length > 1;
     const isSecret = this.needsConfirmation(text);
     if (isLong || isSecret) this.#needs.showNotice(`Not saved. ${isSecret ? 'Others would read the password.' : sentence('TOO_LONG')}`);
     if (!text || isLong || isSecret) return false;
-    return text === this.#findShown(target).text || this.#add({ kind: 'edit', target, text });
+    const isUnchanged = hashBase(text) === base || text === shown;
+    return isUnchanged || this.#add({ kind: 'edit', target, text, base });
   }
 
   /** Adds a reaction of this person, spelled as others have spelled it, or takes it back. @param {number} target @param {string} emoji */

@@ -8,9 +8,12 @@
 // - An action is sent only after the earlier ones of its *lanes* have their answers. Its lane is its chat, unless its kind names others.
 //   The exception is a bulky action that is merely slow: it lets small ones pass.
 // - A refused action stays, with its reason, until the person retries or discards it. It holds up nothing.
+// - An action is not sent after the limit of its kind. It is then like a refused one, and a retry confirms it. If the cluster has it
+//   already, it needs no confirmation.
 // - An action that names a message is sent only to the cluster in which it was made, because a restore uses ids again.
 
 import { sentence } from '../connection/wire.js';
+import { MAY_HAVE_ARRIVED, explainOverdue, needsChecks } from './action-limits.js';
 import { ActionStorage } from './action-storage.js';
 
 /** The cluster remembers 1,024 keys of an account, which must cover all actions that another tab may repeat. */
@@ -19,10 +22,15 @@ const ACTIONS_MAX = 1000;
 const RETRY_AFTER = 1000;
 /** An action that another tab has just touched is left to that tab for this long. */
 const TAKE_OVER_AFTER = 3000;
-/** While a bulky action is being sent, its tab touches it this often. */
+/** A tab touches an action this often while it sends a bulky one, or has one that needs its tab. */
 const TOUCH_EVERY = 1000;
 /** On a working connection, small actions wait at most this long for a bulky one. */
 const PASS_AFTER = 2000;
+/** A tab that has had no tick for this long has slept. */
+const SLEEP = 40_000;
+
+/** No message has this id, so the request has no effect. Under a key that the cluster knows, it is refused with `KEY_REUSED`. */
+const PROBE = ['edit', Number.MAX_SAFE_INTEGER, '-'];
 
 const RESTORED = 'The server was restored from a backup, so this might affect a different message.';
 
@@ -35,7 +43,8 @@ const RESTORED = 'The server was restored from a backup, so this might affect a 
  * @property {number} due the earliest time of its next attempt
  * @property {number} [addedAt]
  * @property {number} [touchedAt]
- * @property {AbortController} [attempt] exists while this tab is sending it
+ * @property {number} [seenAt] the date at which this tab saw another one add or retry it. A tab of 0.10.0 stores no such dates.
+ * @property {AbortController} [attempt] exists while this tab is sending it, or asking whether the cluster has it
  * @property {(result: ActionResult) => void} [resolve] tells a caller that awaits the result
  */
 
@@ -46,6 +55,8 @@ export class Outbox {
   #entries = new Map();
   /** Exists while the outbox is open for an account. @type {ActionStorage | undefined} */
   #storage;
+  /** The date of the last tick. What appears in the storage is not older, even if this tab has slept. */
+  #tickedAt = Date.now();
   #host;
 
   /** @param {OutboxHost} host */
@@ -55,6 +66,7 @@ export class Outbox {
 
   /** Adds rows to the table of kinds, or replaces them. @param {Record<string, ActionKind>} kinds */
   define(kinds) {
+    for (const [name, { limit }] of Object.entries(kinds)) if (!limit) throw new TypeError(`the action ${name} has no limit`);
     Object.assign(this.#kinds, kinds);
   }
 
@@ -81,6 +93,11 @@ export class Outbox {
     return [...this.#entries.values()].some(({ isStored }) => !isStored);
   }
 
+  /** Whether the next tick should come soon. */
+  get isBusy() {
+    return this.waiting.some((action) => this.#host.isLoggedIn() || this.#limitOf(action).needsItsTab);
+  }
+
   /** Whether an action names a message of another cluster, and so can never be sent. @param {Action} action */
   isOutdated({ target, cluster }) {
     return Boolean(target && cluster) && cluster !== this.#host.getCluster();
@@ -96,8 +113,8 @@ export class Outbox {
 
   /** Loads an account's actions, and deletes those of all others. @param {Keep} keep @param {Keep} tab @param {string} account */
   open(keep, tab, account) {
-    this.#storage = new ActionStorage(keep, account);
-    for (const action of this.#storage.adopt(tab, this.#host.createKey)) {
+    this.#storage = new ActionStorage(keep, tab, account, this.#host.createKey);
+    for (const action of this.#storage.adopt()) {
       if (this.kindOf(action)) this.#entries.set(action.key, { action, isStored: this.#storage.has(action.key), isDelayed: true, due: 0 });
     }
     this.#announce();
@@ -113,6 +130,11 @@ export class Outbox {
 
   /** Follows what other tabs have stored. */
   sync() {
+    this.#readStorage();
+    this.pump();
+  }
+
+  #readStorage() {
     if (!this.#storage?.isOwn) return;
     const stored = new Map(this.#storage.load().map((action) => [action.key, action]));
     for (const [key, entry] of this.#entries) if (entry.isStored && !stored.has(key)) this.#onGone(entry);
@@ -120,12 +142,14 @@ export class Outbox {
       const known = this.#entries.get(action.key);
       if (!this.kindOf(action) || (known && (!known.isStored || JSON.stringify(known.action) === JSON.stringify(action)))) continue;
       const entry = known ?? { action, isStored: true, isDelayed: !this.#host.isServed(), due: 0 };
+      const isRenewed = known ? known.action.error && !action.error : !(action.typedAt ?? action.time);
+      if (isRenewed) entry.seenAt = this.#tickedAt;
+      if (action.isOverdue || entry.action.isOverdue) this.#abort(entry);
       Object.assign(entry, { action, due: this.#host.now() + TAKE_OVER_AFTER });
       this.#entries.set(action.key, entry);
       if (action.error) this.#resolve(entry, { data: [], problem: action.error });
     }
     this.#announce();
-    this.pump();
   }
 
   /** Adds actions: all of them, or none if there is no room. Returns whether it has. @param {NewAction[]} actions */
@@ -147,21 +171,24 @@ export class Outbox {
     });
   }
 
-  /** Sends a refused action again, after the others. It keeps its key, in case an earlier attempt has taken effect. @param {string} key */
+  /**
+   * Sends a refused or overdue action after the others, and its limit begins anew. It keeps its key, in case an earlier attempt has taken
+   * effect.
+   * @param {string} key
+   */
   retry(key) {
     const entry = this.#entries.get(key);
     if (!entry?.action.error) return;
+    this.#abort(entry);
     Object.assign(entry, { due: 0, isDelayed: true });
-    this.update(key, { error: undefined, order: this.#nextOrder() });
+    const cleared = { error: undefined, isOverdue: undefined, isFinal: undefined };
+    this.update(key, { ...cleared, order: this.#nextOrder(), confirmedAt: Date.now(), tab: this.#claim(entry.action) });
     this.pump();
   }
 
   /** Removes an action. If it `isBegun`, it may still take effect. @param {string} key */
   discard(key) {
-    this.#entries.get(key)?.attempt?.abort();
-    this.#entries.delete(key);
-    this.#storage?.remove(key);
-    this.#announce();
+    this.#remove(key);
     this.pump();
   }
 
@@ -171,7 +198,7 @@ export class Outbox {
     if (!entry) return;
     entry.action = { ...entry.action, ...changes };
     // What another tab has removed must not come back.
-    if (entry.isStored && this.#storage?.has(key)) entry.isStored = this.#storage.save(entry.action);
+    if (entry.isStored && this.#storage?.has(key)) entry.isStored = this.#save(entry.action);
     this.#announce();
   }
 
@@ -180,12 +207,17 @@ export class Outbox {
     for (const entry of this.#entries.values()) entry.isDelayed = true;
   }
 
-  /** Does what is due while the account is logged in. */
+  /** Does what is due, also without a connection. */
   tick() {
     const now = this.#host.now();
+    // After a sleep, the news of other tabs may come later than this tick.
+    if (Date.now() - this.#tickedAt > SLEEP) this.#readStorage();
+    this.#tickedAt = Date.now();
     for (const [key, entry] of this.#entries) {
+      const { action, attempt, touchedAt = 0 } = entry;
       entry.addedAt ??= now;
-      if (!entry.attempt || !this.kindOf(entry.action).isBulky || now - (entry.touchedAt ?? 0) < TOUCH_EVERY) continue;
+      const isOwn = this.#limitOf(action).needsItsTab ? !this.#isForeign(action) : attempt && this.kindOf(action).isBulky;
+      if (!isOwn || action.error || now - touchedAt < TOUCH_EVERY) continue;
       entry.touchedAt = now;
       this.update(key, { touches: (entry.action.touches ?? 0) + 1 });
     }
@@ -194,6 +226,7 @@ export class Outbox {
 
   /** Sends the actions whose turn it is. */
   pump() {
+    this.#holdOverdue();
     if (!this.#host.isLoggedIn()) return;
     const now = this.#host.now();
     /** The lanes that have an earlier action, and those in which it cannot be passed. @type {Set<string>[]} */
@@ -207,7 +240,7 @@ export class Outbox {
       const { isBulky, isUrgent, listLanes } = this.kindOf(action);
       const lanes = listLanes?.(action) ?? [action.chat];
       const isBehind = lanes.some((lane) => (isBulky ? used : closed).has(lane));
-      if (!isBehind && entry.due <= now) (isUrgent ? urgent : others).push(entry);
+      if (!isBehind && entry.due <= now && !this.#isForeign(action)) (isUrgent ? urgent : others).push(entry);
       const canBePassed = isBulky && !isDelayed && now - addedAt >= PASS_AFTER;
       for (const lane of lanes) {
         used.add(lane);
@@ -215,6 +248,88 @@ export class Outbox {
       }
     }
     for (const entry of [...urgent, ...others]) this.#send(entry);
+    for (const entry of this.#entries.values()) if (entry.action.isOverdue && entry.action.error) this.#reviewOverdue(entry);
+  }
+
+  /** @param {Action} action */
+  #limitOf(action) {
+    const { limit } = this.kindOf(action);
+    return typeof limit === 'function' ? limit(action) : limit;
+  }
+
+  /** Returns the id of this tab if an action needs its tab. @param {Action} action */
+  #claim(action) {
+    return this.#limitOf(action).needsItsTab ? this.#storage?.tabId : undefined;
+  }
+
+  /** Whether only another tab may send an action. @param {Action} action */
+  #isForeign(action) {
+    const id = this.#claim(action);
+    return id !== undefined && id !== action.tab;
+  }
+
+  /** @param {Action} action */
+  #save(action) {
+    return Boolean(this.#storage?.save(action, needsChecks(action, this.#limitOf(action))));
+  }
+
+  /** Says why a waiting action must be confirmed now, or returns an empty string. @param {Entry} entry */
+  #explainOverdue({ action, due, seenAt, addedAt = Infinity }) {
+    const now = this.#host.now();
+    if (action.error || due > now) return '';
+    const dates = [action.confirmedAt ?? action.typedAt ?? action.time, seenAt].flatMap((date) => date ?? []);
+    const age = dates.length ? Date.now() - Math.max(...dates) : undefined;
+    // An open tab would have touched it.
+    return explainOverdue(this.#limitOf(action), age, this.#isForeign(action) && now - addedAt >= TAKE_OVER_AFTER);
+  }
+
+  /** Stops the actions that have become overdue, in all tabs. */
+  #holdOverdue() {
+    if (![...this.#entries.values()].some((entry) => this.#explainOverdue(entry))) return;
+    // Another tab may have confirmed or finished them.
+    this.#readStorage();
+    for (const [key, entry] of this.#entries) {
+      const reason = this.#explainOverdue(entry);
+      if (!reason) continue;
+      const { action } = entry;
+      const kind = this.kindOf(action);
+      const problem = reason + (action.isBegun ? MAY_HAVE_ARRIVED : '');
+      this.#abort(entry);
+      // A login fetches everything anyway.
+      if (this.#host.isLoggedIn()) kind.onRefused?.(action);
+      this.#resolve(entry, { data: [], problem });
+      if (kind.isHarmless?.('OVERDUE', action)) this.#remove(key);
+      else this.update(key, { error: problem, isOverdue: true });
+    }
+  }
+
+  /** Finds out whether a confirmation could still change anything. @param {Entry} entry */
+  #reviewOverdue(entry) {
+    const { key, isBegun, error = '' } = entry.action;
+    if (this.isOutdated(entry.action)) return this.#refuse(entry, { data: [], problem: RESTORED });
+    if (!isBegun || entry.attempt || entry.due > this.#host.now() || !this.#host.isServed()) return undefined;
+    const { ask, signal } = this.#begin(entry);
+    return ask(PROBE, ({ code }) => {
+      if (signal.aborted) return;
+      entry.attempt = undefined;
+      // A repeat fetches the answer, and has no other effect.
+      if (code === 'KEY_REUSED') this.retry(key);
+      else this.update(key, { isBegun: false, error: error.replace(MAY_HAVE_ARRIVED, '') });
+    });
+  }
+
+  /** @param {Entry} entry */
+  #abort(entry) {
+    entry.attempt?.abort();
+    entry.attempt = undefined;
+  }
+
+  /** @param {string} key */
+  #remove(key) {
+    this.#entries.get(key)?.attempt?.abort();
+    this.#entries.delete(key);
+    this.#storage?.remove(key);
+    this.#announce();
   }
 
   #sortEntries() {
@@ -236,40 +351,57 @@ export class Outbox {
       const { key = this.#host.createKey(), order = Math.max(this.#nextOrder(), fields.time ?? 0) } = fields;
       if (this.#entries.has(key)) continue;
       const action = { text: '', ...fields, key, order, account: storage.account, cluster: this.#host.getCluster() };
-      this.#entries.set(key, { action, isStored: storage.save(action), isDelayed: !this.#host.isServed(), due: 0, resolve });
+      Object.assign(action, { typedAt: fields.typedAt ?? Date.now(), tab: this.#claim(action) });
+      this.#entries.set(key, { action, isStored: this.#save(action), isDelayed: !this.#host.isServed(), due: 0, resolve });
     }
     this.#announce();
     this.pump();
     return '';
   }
 
+  /** Begins an attempt. Once that is aborted, it sends nothing more. @param {Entry} entry @returns {Pick<Attempt, 'ask' | 'signal'>} */
+  #begin(entry) {
+    entry.attempt = new AbortController();
+    const { signal } = entry.attempt;
+    const postpone = (/** @type {number} */ due) => signal.aborted || Object.assign(entry, { attempt: undefined, isDelayed: true, due });
+    return {
+      signal,
+      ask: (fields, done, key = entry.action.key) => {
+        const onReply = (/** @type {Reply} */ reply) => (reply.isForNow ? postpone(this.#host.now() + RETRY_AFTER) : done(reply));
+        if (!signal.aborted) this.#host.ask(fields, onReply, { key, isOnce: true, lost: () => postpone(0) });
+      },
+    };
+  }
+
   /** Makes one attempt, unless an earlier step of `pump` has changed the entry. @param {Entry} entry */
   #send(entry) {
-    const { key, isBegun = false, error } = entry.action;
+    const { key, isBegun = false, error, typedAt, time, confirmedAt } = entry.action;
     if (entry.attempt || error || this.#entries.get(key) !== entry) return undefined;
     // A tab that has slept may not have heard yet.
     if (entry.isStored && this.#storage?.isOwn && !this.#storage.has(key)) return this.sync();
     if (this.isOutdated(entry.action)) return this.#refuse(entry, { data: [], problem: RESTORED });
 
-    entry.attempt = new AbortController();
+    const { ask, signal } = this.#begin(entry);
     if (!isBegun) this.update(key, { isBegun: true });
     const storage = this.#storage;
-    const postpone = (/** @type {number} */ due) => Object.assign(entry, { attempt: undefined, isDelayed: true, due });
+    const finish = (/** @type {ActionReply} */ reply) => storage === this.#storage && this.#finish(entry, reply, isBegun);
     /** @type {Attempt} */
     const attempt = {
       hasWaited: isBegun || entry.isDelayed,
-      signal: entry.attempt.signal,
-      ask: (fields, done, ownKey = key) => {
-        const onReply = (/** @type {Reply} */ reply) => (reply.isForNow ? postpone(this.#host.now() + RETRY_AFTER) : done(reply));
-        this.#host.ask(fields, onReply, { key: ownKey, isOnce: true, lost: () => postpone(0) });
-      },
+      age: Date.now() - (typedAt ?? time ?? entry.seenAt ?? confirmedAt ?? Date.now()),
+      signal,
+      ask,
       onSetback: () => (entry.isDelayed = true),
-      finish: (reply) => storage === this.#storage && this.#finish(entry, reply, isBegun),
+      finish(reply) {
+        // The kind has given up by itself, but an earlier attempt may have been in time.
+        if (reply.isFinal && isBegun) ask(PROBE, ({ code }) => finish(code === 'KEY_REUSED' ? { data: [] } : reply));
+        else finish(reply);
+      },
     };
     const kind = this.kindOf(entry.action);
     try {
       if ('send' in kind) kind.send(entry.action, attempt);
-      else attempt.ask(kind.toRequest(entry.action), attempt.finish);
+      else ask(kind.toRequest(entry.action), attempt.finish);
     } catch (thrown) {
       // Fields that make no request would otherwise block their lane for ever.
       if (!(thrown instanceof RangeError)) throw thrown;
@@ -301,11 +433,11 @@ export class Outbox {
   #refuse(entry, result) {
     const { action } = entry;
     const isShownByCaller = entry.resolve && !entry.isDelayed;
-    entry.attempt = undefined;
+    this.#abort(entry);
     this.kindOf(action).onRefused?.(action);
     this.#resolve(entry, result);
     if (isShownByCaller) this.discard(action.key);
-    else this.update(action.key, { error: result.problem });
+    else this.update(action.key, { error: result.problem, isOverdue: undefined, isFinal: result.isFinal });
     this.pump();
   }
 

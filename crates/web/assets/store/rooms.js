@@ -2,6 +2,7 @@
 // Creates rooms and group chats, and adds people to them. Each function resolves when the server has answered. Pure.
 
 import { asName, exactly, inside, sentence } from '../connection/wire.js';
+import { submit } from './people/requests.js';
 
 /** The name of a room has at most 64 bytes. That of a group chat leaves some for a number. */
 const GROUP_NAME_BYTES = 60;
@@ -33,7 +34,7 @@ export async function addPeople(talk, room, names) {
     names.map(async (name) => {
       const unknown = `No account is called ${inside(name)}.`;
       if (!asName(name)) return unknown;
-      const { code } = await request(talk, ['join', room, name]);
+      const { code } = await submit(talk, ['join', room, name]);
       const FORBIDDEN = `${inside(name)} has left this room, or has blocked you. Another member can add them.`;
       return code ? sentence(code, { FORBIDDEN, NO_SUCH_USER: unknown, BAD_NAME: unknown }) : '';
     }),

@@ -1,6 +1,8 @@
 // @ts-check
 // The chats that the person has starred. The cluster keeps them, and the changes that wait in the outbox count at once. Pure.
 
+import { LIMITS } from './action-limits.js';
+
 export class Stars {
   /** @type {Set<string>} */
   #stored = new Set();
@@ -12,6 +14,7 @@ export class Stars {
   /** @type {Record<string, ActionKind>} */
   kinds = {
     star: {
+      limit: LIMITS.day,
       describe: ({ isOn }) => (isOn ? 'Star the chat' : 'Remove the star'),
       refusals: { TOO_MANY: 'You have too many starred chats. Remove a star first.' },
       toRequest: ({ chat, isOn }) => ['star', chat, ...(isOn ? [] : ['off'])],

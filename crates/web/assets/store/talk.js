@@ -114,6 +114,7 @@ typing = new Typing(this);
       threads,
       getPlace: () => ({ open: this.open, me: this.me }),
       showNotice: (text) => this.showNotice(text),
+      wasEdited: (id) => this.about.lastEdited === id,
       onSent: (line) => {
         warnAboutMentions(this, line);
         this.onSent(line);
@@ -254,10 +255,10 @@ this.directory.fetchArchived();
     this.requests.tick();
 this.typing.tick();
     this.logs.remember();
+    this.outbox.tick();
     if (this.isUp && !this.hasQuorum && now - this.lostAt >= QUORUM_WAIT) return this.shell.leave();
     if (!this.isIn) return;
     if (this.toAck > this.acked) this.ask(['ack', (this.acked = this.toAck)], undefined, { isQuiet: true });
-    this.outbox.tick();
     this.marks.tick();
     this.presence.tick();
     this.logs.tick();
@@ -279,7 +280,7 @@ this.typing.tick();
   /** How long `tick` has nothing to do. */
   wait() {
     const isBusy = this.requests.later.length || this.marks.toRead || this.typing.others.length || this.logs.unchecked.size || this.toAck > this.acked || !this.hasQuorum;
-    return isBusy || (this.isIn && (this.hasWork() || this.outbox.waiting.length)) ? TICK_BUSY : TICK_IDLE;
+    return isBusy || this.outbox.isBusy || (this.isIn && this.hasWork()) ? TICK_BUSY : TICK_IDLE;
   }
 
   /** @param {string} problem */

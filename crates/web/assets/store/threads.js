@@ -2,6 +2,7 @@
 // The open thread, and a summary of each other one. A thread is a message, its *root*, with all replies below it. In a room, a reply is
 // *folded*: it is shown only in its thread, unless it was broadcast. Pure.
 
+import { LIMITS } from './action-limits.js';
 import { Log } from './log.js';
 
 /** The most ids that the request `threads` takes. */
@@ -29,6 +30,7 @@ export class Threads {
   /** @type {Record<string, ActionKind>} */
   kinds = {
     follow: {
+      limit: LIMITS.day,
       describe: ({ isOn }) => (isOn ? 'Follow a thread' : 'Unfollow a thread'),
       refusals: { TOO_MANY: 'This thread cannot have more followers.' },
       toRequest: ({ isOn, target = 0 }) => [isOn ? 'follow' : 'unfollow', target],

@@ -1,6 +1,7 @@
 // @ts-check
 // Elements, by `textContent` alone: what people write never becomes markup.
 
+import { labelRetry } from '../store/action-limits.js';
 import { avatar } from './avatar.js';
 import { copyButton } from './copy-button.js';
 import { icon } from './icons.js';
@@ -251,11 +252,12 @@ export function updateItem(node, item, me, showFile, card) {
   const isSame = node.item?.text === text && !node.item.isIncident && node.item.gist === gist && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}` && `${node.item.everyone}` === `${item.everyone}`
     && `${node.item.teams}` === `${item.teams}` && JSON.stringify(node.item.titles) === JSON.stringify(item.titles);
   const makeText = () => (gist ? [folded(gist, () => body(item, me))] : [...body(item, me), ...makeQuotes(item)]);
-  const same = card ? [card] : isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|pinmark|savedmark/.test(className)) : file?.name === text ? [] : makeText();
+  const same = card ? [card] : isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|pinmark|savedmark|cutmark/.test(className)) : file?.name === text ? [] : makeText();
   const [focused] = /** @type {HTMLButtonElement[] & Row[]} */ (all('button:focus', content));
   content.replaceChildren(
     original ? quote(quoted) : '',
     ...same,
+    item.isCut ? el('div', { className: 'cutmark' }, '… The rest of this message is not stored on this device.') : '',
     file ? content.querySelector('.file') ?? showFile(item) : '',
     item.isPinned ? el('div', { className: 'pinmark' }, icon('pin'), 'Pinned') : '',
     item.savedLabel ? el('div', { className: 'savedmark' }, icon('later'), item.savedLabel) : '',
@@ -275,5 +277,5 @@ export function updateItem(node, item, me, showFile, card) {
   const [tail] = node.getElementsByClassName('tail');
   if (state !== 'failed') return tail.replaceChildren(item.waitingLabel ?? (state ? 'sending…' : ''));
   const value = item.key;
-  tail.replaceChildren(el('span', {}, `Not sent: ${error}`), button('Try again', { name: 'again', value }), button('Move to draft', { name: 'redraft', value }), button('Delete', { name: 'drop', value }));
+  tail.replaceChildren(el('span', {}, `Not sent: ${error}`), button(labelRetry(item), { name: 'again', value }), button('Move to draft', { name: 'redraft', value }), button('Delete', { name: 'drop', value }));
 }

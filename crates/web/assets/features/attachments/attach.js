@@ -2,6 +2,7 @@
 // The files above a message field: *attachments*, which wait for the person to press *Send*, and the uploads that the outbox has.
 
 import { BREAK } from '../../connection/wire.js';
+import { labelRetry } from '../../store/action-limits.js';
 import { $, all, button, el, isTouch, put, said, sync } from '../../widgets/dom.js';
 import { openFileStorage } from './file-storage.js';
 import { formatPercent } from './files.js';
@@ -120,6 +121,7 @@ export function setUpAttaching(talk, panes, transfer, { changed, moveToDraft, sh
     state.role = !isAttached && item.error ? 'alert' : null;
     choice.hidden = !isAttached || item.forms.length < 2;
     retry.hidden = isAttached || !item.error;
+    if (!isAttached) put(retry, labelRetry(item));
   }
 
   function draw() {

@@ -2,6 +2,7 @@
 // The files in the outbox: their row in its table, and the bytes that belong to each action.
 
 import { BLOCKED } from '../../connection/wire.js';
+import { LIMITS } from '../../store/action-limits.js';
 import { loadActions } from '../../store/action-storage.js';
 import { deleteUnneededFiles, loadFile, storeFile } from './file-storage.js';
 import { prepareFile } from './prepare-file.js';
@@ -36,6 +37,7 @@ export class Uploads {
     this.#needs = needs;
     needs.outbox.define({
       file: {
+        limit: LIMITS.day,
         describe: ({ file }) => `File ${file?.name}`,
         failure: 'Not sent',
         refusals: {

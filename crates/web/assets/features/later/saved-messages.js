@@ -2,12 +2,16 @@
 // The messages that the person has saved for later. The cluster keeps their ids and sends the reminders; texts are fetched when they are
 // shown, and never stored. Pure.
 
+import { countDown } from '../../connection/durations.js';
 import { message } from '../../connection/wire.js';
+import { LIMITS } from '../../store/action-limits.js';
 import { describeSaved } from './times.js';
 
 /** `due` is the time of the reminder, or 0. @typedef {{ id: number, chat: string, due: number }} SavedItem */
 
 const DONE = 'done';
+/** For a reminder whose time has come while it waited. */
+const AT_ONCE = '1s';
 const REFUSALS = { TOO_MANY: 'You have saved 1,000 messages. Mark some as done first.' };
 
 /** @param {string[]} fields those of a `later` line, after its first @returns {SavedItem} */
@@ -33,6 +37,7 @@ export class SavedMessages {
   /** The `value` of an action is the last field of `later`. @type {Record<string, ActionKind>} */
   kinds = {
     later: {
+      limit: LIMITS.day,
       describe: ({ value }) => (value === DONE ? 'Remove from Later' : 'Save for later'),
       refusals: REFUSALS,
       listLanes: ({ target }) => [`later ${target}`],
@@ -47,12 +52,17 @@ export class SavedMessages {
       },
     },
     remind: {
+      limit: LIMITS.day,
       describe: () => 'Reminder',
       failure: 'Not set',
       refusals: REFUSALS,
+      // An earlier attempt had more of its duration left.
+      isHarmless: (code) => code === 'KEY_REUSED',
       // A repeat gets the first answer to each key, and so the same id.
-      send: ({ key, chat, text, value = '' }, { ask, finish }) =>
-        ask(['send', chat, text], (sent) => (sent.fields ? ask(['later', sent.fields[3], value], finish, `${key}-later`) : finish(sent))),
+      send({ key, chat, text, value = '' }, { age, ask, finish }) {
+        const when = countDown(value, age) ?? AT_ONCE;
+        ask(['send', chat, text], (sent) => (sent.fields ? ask(['later', sent.fields[3], when], finish, `${key}-later`) : finish(sent)));
+      },
       // Only the cluster knows when a duration ends.
       onDone: () => this.#fetch(),
     },

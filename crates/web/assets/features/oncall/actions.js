@@ -1,6 +1,7 @@
 // @ts-check
 // The outbox's rows for pages and for answers to incidents. They wait for no chat. Pure.
 
+import { LIMITS } from '../../store/action-limits.js';
 import { describeLeftOut, sendAnswer } from './answers.js';
 import { explain } from './requests.js';
 
@@ -10,9 +11,16 @@ export const listAnswered = ({ fields = [] }) => `${fields[1]}`.split(',').map(N
 /** Only the answers to one incident keep their order. @param {Action} action */
 const listIncidentLanes = (action) => listAnswered(action).map((id) => `incident ${id}`);
 
+/** An escalation pages somebody. A snooze ends when its duration does, however late it arrives. @param {Action} action */
+function limitAnswer({ fields: [op, , duration] = [] }) {
+  if (op === 'escalate') return LIMITS.quarterHour;
+  return duration ? LIMITS.day : LIMITS.hour;
+}
+
 /** @param {Talk['incidents']} incidents @param {(text: string) => void} showNotice @returns {Record<string, ActionKind>} */
 export const listIncidentKinds = (incidents, showNotice) => ({
   page: {
+    limit: LIMITS.quarterHour,
     describe: ({ value }) => `Page ${value || 'whoever is on call'}`,
     failure: 'Your page has failed',
     explain: ({ code = '', reason }, { value = '' }) =>
@@ -26,6 +34,7 @@ export const listIncidentKinds = (incidents, showNotice) => ({
     },
   },
   endSnooze: {
+    limit: LIMITS.day,
     describe: () => 'End a snooze',
     explain: ({ code = '', reason }) => explain(code, reason, ''),
     isUrgent: true,
@@ -33,6 +42,7 @@ export const listIncidentKinds = (incidents, showNotice) => ({
     toRequest: ({ fields = [] }) => fields,
   },
   answer: {
+    limit: limitAnswer,
     describe: (action) => {
       const [op, ids] = [`${action.fields?.[0]}`, listAnswered(action)];
       return `${op[0].toUpperCase()}${op.slice(1)} ${ids.length > 1 ? `${ids.length} incidents` : `incident ${ids}`}`;

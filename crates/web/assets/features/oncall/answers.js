@@ -1,6 +1,8 @@
 // @ts-check
 // Sends a person's answers to incidents, so that they cover only what the person has seen. Pure.
 
+import { PAGER_SECONDS_MIN, countDown } from '../../connection/durations.js';
+import { RAN_OUT } from '../../store/action-limits.js';
 import { parseCards } from './cards.js';
 import { urgencyOf } from './urgency.js';
 
@@ -32,7 +34,8 @@ export function describeLeftOut(ids) {
  * @param {Action} action the second of its `fields` lists the incidents @param {Attempt} attempt
  * @param {((id: number) => Pick<Incident, 'severity' | 'card'> | undefined) | undefined} findCurrent is missing if the incidents may be out of date
  */
-export function sendAnswer({ fields: [op, list, ...rest] = [], key, seen = {} }, { ask, finish, hasWaited }, findCurrent) {
+export function sendAnswer({ fields: [op, list, ...typed] = [], key, seen = {} }, { age, ask, finish, hasWaited }, findCurrent) {
+  const rest = op === 'acknowledge' ? typed.flatMap((field) => countDown(field, age, PAGER_SECONDS_MIN) ?? []) : typed;
   const ids = `${list}`.split(',').map(Number);
 
   /** With `KEY_REUSED`, an earlier attempt with other incidents has taken effect. @param {Reply} reply @param {number} named */
@@ -71,6 +74,7 @@ export function sendAnswer({ fields: [op, list, ...rest] = [], key, seen = {} },
     else send((id) => cards.get(id));
   }
 
-  if (findCurrent && !hasWaited) send(findCurrent);
+  if (rest.length < typed.length) finish(RAN_OUT);
+  else if (findCurrent && !hasWaited) send(findCurrent);
   else ask(['incidents', list, 'cards'], onRead, '');
 }

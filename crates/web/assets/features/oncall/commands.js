@@ -27,21 +27,25 @@ export const asAccount = (typed) => asName(foldName(typed).replace(/^@/, ''));
 
 /** `/page [#room] [@name] text` @type {Command} */
 export async function page(talk, acts, typed) {
+  // The device may fall asleep during a lookup.
+  const typedAt = Date.now();
   const { room, rest, problem } = splitRoom(talk, typed.replace(/^(#\S+?)[,:](?=\s)/, '$1'));
   const here = talk.open.startsWith('#') ? talk.open : '';
   if (!problem)
-    return room || here ? pageRoom(talk, acts, room || here, rest) : '/page works only in a room, or with its name: /page #ops text.';
+    return room || here
+      ? pageRoom(talk, acts, room || here, rest, typedAt)
+      : '/page works only in a room, or with its name: /page #ops text.';
   const kind = await classifyRoom(talk, room);
-  if (kind === 'callable') return pageRoom(talk, acts, room, rest);
+  if (kind === 'callable') return pageRoom(talk, acts, room, rest, typedAt);
   if (!here || kind === 'members only') return `${problem} Nobody was paged.`;
   const note = `${inside(typed.split(/\s/)[0])} is none of your rooms, so it would be a part of the text.`;
   return (await question(`Page ${inside(here)}?`, `Page ${inside(here)}`, [], note))
-    ? pageRoom(talk, acts, here, typed)
+    ? pageRoom(talk, acts, here, typed, typedAt)
     : 'Nobody was paged.';
 }
 
-/** @param {Talk} talk @param {Acts} acts @param {string} room @param {string} rest `[@name] text` */
-async function pageRoom(talk, acts, room, rest) {
+/** @param {Talk} talk @param {Acts} acts @param {string} room @param {string} rest `[@name] text` @param {number} typedAt */
+async function pageRoom(talk, acts, room, rest, typedAt) {
   const [, mention = '', text] = /** @type {string[]} */ (rest.match(/^(?:@(\S+?)[,:]?(?:\s+|$))?(.*)$/s));
   const name = asAccount(mention);
   if (mention && !name) return `No account is called ${inside(mention)}.`;
@@ -51,7 +55,7 @@ async function pageRoom(talk, acts, room, rest) {
   if (!target) return 'Nobody was paged.';
   warnIfOffline(talk, acts);
   acts.sent();
-  const result = await talk.incidents.trigger(target, name, text);
+  const result = await talk.incidents.trigger(target, name, text, typedAt);
   if (!result.problem && target !== talk.open) acts.showNotice(describeSentPage(target, Boolean(talk.chats.get(target))));
   return result.problem;
 }

@@ -355,10 +355,10 @@ export class Incidents {
   }
 
   /** Opens an incident that pages the account `name`, or else the on-call order. @param {string} room @param {string} name @param {string} typed */
-  async trigger(room, name, typed) {
+  async trigger(room, name, typed, typedAt = Date.now()) {
     const text = asText(typed);
     if (pieces(text).length > 1) return { problem: sentence('TOO_LONG'), id: 0 };
-    const { problem, fields = [] } = await this.talk.outbox.submit({ kind: 'page', chat: room, value: name, text });
+    const { problem, fields = [] } = await this.talk.outbox.submit({ kind: 'page', chat: room, value: name, text, typedAt });
     return { problem, id: problem ? 0 : Number(fields[2]) };
   }
 

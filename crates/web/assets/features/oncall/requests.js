@@ -6,16 +6,24 @@ import { inside, sentence } from '../../connection/wire.js';
 
 export const NO_CONNECTION = 'This is not available until the servers answer.';
 
+/** Returns the last field of a request if it ends a period that begins now. @param {Fields} request */
+function findOpenEnd(request) {
+  const [op] = request;
+  const beginsNow = op === 'maintenance' ? request.length === 3 : (op === 'override' || op === 'absence') && request.at(-2) === '';
+  return beginsNow ? request.at(-1) : undefined;
+}
+
 /**
- * Sends a change under an idempotency key. It outlasts a lost connection.
+ * Sends a change under an idempotency key. It outlasts a lost connection for a while.
  * The result has a `problem` if the change was refused. `account` is the one that the request names, if any.
  * @param {Talk} talk @param {Fields} request @returns {Promise<{ problem: string, code?: string, fields: string[] }>}
  */
 export function change(talk, request, account = '') {
   return new Promise((resolve) => {
+    // With `KEY_REUSED`, an earlier attempt had more of its duration left, and has taken effect.
     const done = (/** @type {Reply} */ { code, reason, fields = [] }) =>
-      resolve({ problem: code ? explain(code, reason, account) : '', code, fields });
-    talk.act(request, done);
+      resolve({ problem: code && code !== 'KEY_REUSED' ? explain(code, reason, account) : '', code, fields });
+    talk.act(request, done, { typedAt: Date.now(), duration: findOpenEnd(request) });
   });
 }
 

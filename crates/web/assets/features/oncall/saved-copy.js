@@ -14,6 +14,9 @@ const ROOMS_MAX = 50;
 /** JSON has `null` in place of `Infinity`, and the copy has no other `null`. @param {string} _ @param {unknown} value */
 const reviveInfinity = (_, value) => value ?? Infinity;
 
+/** Marks a text that is cut, also one that 0.10.0 has cut without a mark. @param {string} text */
+const shorten = (text) => (text.length < LETTERS_MAX ? text : `${text.slice(0, LETTERS_MAX)}…`);
+
 /** Keeps what is needed during an outage: the title and the runbook. @param {Card} card @returns {Card} */
 function abridge(card) {
   const [first] = card.alerts;
@@ -37,7 +40,7 @@ export class SavedOnCall {
     const { keep, incidents, schedule, callable } = this.talk;
     const copy = JSON.parse(JSON.stringify(keep.get(SAVED_ON_CALL, {})), reviveInfinity);
     this.currentAt = this.savedAt = copy.currentAt ?? 0;
-    for (const saved of copy.incidents ?? []) Object.assign(incidents.meet(saved.id, saved.room), saved);
+    for (const saved of copy.incidents ?? []) Object.assign(incidents.meet(saved.id, saved.room), saved, { text: shorten(saved.text) });
     schedule.rooms = new Map(copy.rooms);
     callable.rooms = copy.callable ?? [];
   }
@@ -63,7 +66,7 @@ export class SavedOnCall {
       room,
       state,
       name,
-      text: text.slice(0, LETTERS_MAX),
+      text: shorten(text),
       severity,
       result,
       expiresAt,

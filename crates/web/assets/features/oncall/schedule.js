@@ -84,9 +84,8 @@ export class Schedule {
     this.#listing ??= new Promise((resolve) => {
       const done = (/** @type {Reply} */ { fields, data }) => {
         this.#isListing = false;
-        // A replica of the previous release takes the word for the name of a room.
-        this.#isListed = fields?.[2] === '';
-        if (this.#isListed) for (const [, room] of data) this.#paging.add(room);
+        this.#isListed = Boolean(fields);
+        for (const [, room] of data) this.#paging.add(room);
         resolve();
       };
       this.#isListing = this.talk.isIn;

@@ -2,8 +2,9 @@
 // Turns durations, times and hours as people type them into those of the protocol. Invalid input gives an empty result. Pure, except
 // that it reads the time zone of the device.
 
-/** The seconds of each unit, the largest first. */
-const UNITS = Object.entries({ w: 604_800, d: 86_400, h: 3600, m: 60, s: 1 });
+import { SECONDS } from '../../connection/durations.js';
+
+const UNITS = Object.entries(SECONDS);
 const DURATION = new RegExp(`^${UNITS.map(([unit]) => `(?:(\\d{1,9})${unit})?`).join('')}$`, 'i');
 const TIME = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(?::\d\d(?:\.\d+)?)?)?(Z|[+-]\d\d:\d\d|\[[\w/+-]+\])?$/i;
 const PERIOD = /^(?:([a-z,-]+)\s+)?(\d\d?)(?::([0-5]\d))?-(\d\d?)(?::([0-5]\d))?$/i;

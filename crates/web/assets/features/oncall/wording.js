@@ -186,7 +186,10 @@ export function formatAge(time, now) {
 export const describeAge = (time, now) => `${formatShortTime(time, now)} (${formatAge(time, now)})`;
 
 /** The start of an incident's text, without markup. @param {string} text */
-export const summarise = (text) => [...toPlainText(/** @type {Line} */ ({ from: '', text }))].slice(0, LETTERS_MAX).join('');
+export function summarise(text) {
+  const letters = [...toPlainText(/** @type {Line} */ ({ from: '', text }))];
+  return letters.length > LETTERS_MAX ? `${letters.slice(0, LETTERS_MAX - 1).join('')}…` : letters.join('');
+}
 
 /** @param {Step} step */
 export function describeStep({ what, name, result }) {

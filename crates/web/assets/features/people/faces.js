@@ -2,6 +2,7 @@
 // A *face* is the picture that an account has chosen. Each is fetched when an avatar first needs it, and again only when `whois` or
 // `people` report another hash. The browser stores them for the next visit.
 
+import { LIMITS } from '../../store/action-limits.js';
 import { useFaces } from '../../widgets/avatar.js';
 
 const PREFIX = 'face ';
@@ -37,6 +38,7 @@ const loadPicture = (blob) =>
 
 /** The outbox's row for a change of the face of the account `chat`. `value` is the new one in base64. @param {Talk} talk @param {Transfer} transfer @returns {ActionKind} */
 const describeFaceKind = (talk, transfer) => ({
+  limit: LIMITS.day,
   describe: ({ value }) => (value ? 'Change the picture' : 'Remove the picture'),
   refusals: { FORBIDDEN: 'Only an admin can remove the picture of somebody else.', UNREACHABLE: 'No server answers.' },
   listLanes: () => ['faces'],
@@ -45,8 +47,7 @@ const describeFaceKind = (talk, transfer) => ({
     const http = await transfer.request(pathOf(chat), { upload, signal, onSetback });
     const [, code] = (await http?.response.text())?.split('|') ?? [];
     if (signal.aborted) return;
-    // A replica of the previous release does not know the path.
-    finish({ code: http?.status === 200 ? undefined : http ? code || 'UPGRADING' : 'UNREACHABLE', data: [] });
+    finish({ code: http?.status === 200 ? undefined : http ? code || 'BAD_REQUEST' : 'UNREACHABLE', data: [] });
   },
   onDone: ({ chat }) => talk.people.lookUp([chat]),
 });

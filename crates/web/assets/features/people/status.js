@@ -2,6 +2,7 @@
 // Sets this account's status. For a holiday, an absence and a pause go with it: they count as its *companions* while they have the same
 // end. Pure, except that it reads the date.
 
+import { LIMITS } from '../../store/action-limits.js';
 import { explain } from '../../store/people/requests.js';
 
 /** The server's limit for the text. */
@@ -15,6 +16,7 @@ export const NO_STATUS = { text: '', until: Infinity, isAbsent: false, isPaused:
 /** The outbox's row for an absence that accompanies a status. @param {Talk} talk @returns {Record<string, ActionKind>} */
 export const listStatusKinds = (talk) => ({
   absence: {
+    limit: LIMITS.day,
     describe: ({ isOn }) => (isOn ? 'Add your absence' : 'End your absence'),
     explain: (reply) => explain(reply),
     // It has been removed elsewhere.

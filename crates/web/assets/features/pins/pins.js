@@ -6,6 +6,7 @@
 // the message is not known to be pinned.
 
 import { message } from '../../connection/wire.js';
+import { LIMITS } from '../../store/action-limits.js';
 import { readFileEvent } from '../../store/log.js';
 import { explain } from '../../store/people/requests.js';
 import { listSavedRooms, loadCurrentAt, loadPins, saveCurrentAt, savePins } from './saved-pins.js';
@@ -32,6 +33,7 @@ export class Pins {
   /** @type {Record<string, ActionKind>} */
   kinds = {
     pin: {
+      limit: LIMITS.day,
       describe: ({ isOn }) => (isOn ? 'Pin a message' : 'Unpin a message'),
       explain: (reply) => explain(reply, { TOO_MANY: 'This room has too many pins. Unpin a message first.' }),
       toRequest: ({ isOn, target = 0 }) => [isOn ? 'pin' : 'unpin', target],
@@ -42,6 +44,7 @@ export class Pins {
       },
     },
     topicBy: {
+      limit: LIMITS.hour,
       describe: () => 'Change who sets the topic',
       explain: (reply) => explain(reply),
       toRequest: ({ chat, value = '' }) => ['set', chat, 'topic_by', value],

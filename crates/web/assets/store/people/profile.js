@@ -1,6 +1,8 @@
 // @ts-check
 // This account's own profile: its display name, status, role, pause, quiet hours and password resets. Pure, except that it reads the date.
 
+import { countDown } from '../../connection/durations.js';
+import { LIMITS, RAN_OUT } from '../action-limits.js';
 import { asDisplayName, checkDisplayName } from '../names.js';
 import { isQuiet, parseQuietHours, printQuietHours } from './quiet-hours.js';
 import { explain } from './requests.js';
@@ -35,10 +37,17 @@ export class Profile {
   get kinds() {
     return {
       profile: {
+        limit: LIMITS.day,
         describe: ({ value = '' }) => CHANGES[value],
         explain: (reply) => explain(reply),
         listLanes: () => ['profile'],
-        toRequest: ({ value = '', fields = [] }) => ['profile', value, ...fields],
+        // An earlier attempt had more of its duration left.
+        isHarmless: (code) => code === 'KEY_REUSED',
+        send({ value = '', fields: [first = '', ...rest] = [] }, { age, ask, finish }) {
+          const left = value === 'pause' ? countDown(first, age) : first;
+          if (left === undefined) finish(RAN_OUT);
+          else ask(['profile', value, left, ...rest], finish);
+        },
         onDone: (action, reply, { isAwaited }) => isAwaited || this.fetch(),
       },
     };

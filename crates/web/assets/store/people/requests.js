@@ -12,10 +12,12 @@ export function explain({ code = '', reason, isForNow }, own = {}) {
 }
 
 /**
- * Sends a request under an idempotency key. It outlasts a lost connection.
+ * Sends a request under an idempotency key. It outlasts a lost connection for a while.
  * The result has a `problem` if the request was refused.
  * @param {Store} talk @param {Fields} fields @param {Texts} [own] @returns {Promise<Reply & { problem: string }>}
  */
 export function submit(talk, fields, own = {}) {
-  return new Promise((resolve) => talk.act(fields, (reply) => resolve({ ...reply, problem: explain(reply, own) })));
+  return new Promise((resolve) =>
+    talk.act(fields, (reply) => resolve({ ...reply, problem: explain(reply, own) }), { typedAt: Date.now() }),
+  );
 }
