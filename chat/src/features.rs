@@ -7,9 +7,9 @@
 pub const NEWEST_FORMAT: u64 = Feature::ALL[Feature::ALL.len() - 1].format();
 
 /// The oldest format at which a cluster serves. Only the code that applies and stores entries knows earlier ones.
-pub const FLOOR_FORMAT: u64 = 19;
+pub const FLOOR_FORMAT: u64 = 20;
 /// The oldest release that can run beside this one. It is the first that reads [`FLOOR_FORMAT`].
-pub const OLDEST_PEER_RELEASE: &str = "0.9.0";
+pub const OLDEST_PEER_RELEASE: &str = "0.10.0";
 
 macro_rules! features {
     ($($(#[$doc:meta])* $name:ident = $format:literal,)*) => {

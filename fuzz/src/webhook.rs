@@ -8,7 +8,6 @@ use std::collections::HashSet;
 use chat::limits::{LINE_BYTES_DEFAULT, LINE_BYTES_MIN};
 use chat::{Change, Key, KeyLogin, KeyPurpose, MessageId, Millis, Name, Reading, Refusal, Reply, Request, requests};
 use hyper::{HeaderMap, Method, StatusCode};
-use plainsong_consensus::Format;
 use plainsong_server::http::hooks::Hook;
 use plainsong_server::http::hooks::notification::message_line;
 use plainsong_server::http::paging::pagerduty::{self, Event};
@@ -181,7 +180,7 @@ impl Post<'_> {
             let change = notification.change(purpose, &room, text_bytes);
             if let Some(change) = &change {
                 assert!(matches!(
-                    self.parse_request(&change.line(&self.key, true, None, Format(chat::NEWEST_FORMAT))),
+                    self.parse_request(&change.line(&self.key, true, None)),
                     Request::Change(Change::Monitor(_))
                 ));
             }

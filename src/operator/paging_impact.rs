@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use chat::{AccountId, ImpactKind, ImpactSearch, PagingImpact, PlannedRemoval};
 use plainsong_command::operator::OperatorArgs;
 use plainsong_command::operator::client::ask_any;
-use plainsong_command::{Exit, Failure, block_on, output};
+use plainsong_command::{Failure, block_on, output};
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
@@ -103,7 +103,6 @@ fn heading(kind: ImpactKind, count: usize) -> String {
         }
         ImpactKind::RotationLosesMember => format!("the account drops out of {count} on-call rotation{plural}:"),
         ImpactKind::RoomLosesLastMember => format!("{count} room{plural} will have no member left to page:"),
-        ImpactKind::HistoryEnds => "this would delete a room that may hold other people's messages:".to_owned(),
     }
 }
 
@@ -116,11 +115,6 @@ pub(super) fn confirm(
 ) -> Result<(), Failure> {
     let shown = ImpactReport::fetch(operator, config, removal)?;
     shown.print();
-    if shown.groups.contains_key(&ImpactKind::HistoryEnds) {
-        let why = "nothing was deleted: to keep that room, finish the upgrade of the replicas\n\
-            repeat the command then; meanwhile, `plainsong account suspend` locks the account";
-        return Err(Failure::new(Exit::Temporary, why));
-    }
     operator.confirm_with(question)?;
     if operator.is_asked() && shown.is_complete {
         let current = ImpactReport::fetch(operator, config, removal)?;

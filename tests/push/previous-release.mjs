@@ -127,6 +127,14 @@ async function useReleasedFeatures({ open }, name, members) {
     `join|${room}-old`,
     `archive|${room}-old`,
     `unarchive|${room}-old`,
+    `star|${room}`,
+    `later|${reply}|1s`,
+    'notify|@pager|all',
+    'profile|status|1h|upgrading',
+    `set|${room}|rotation|${name}|1d mon-fri|2027-01-04T09:00[UTC]`,
+    `set|${room}|then|1|${members[0]}`,
+    `set|${room}|callers|anyone`,
+    `send|${room}|@oncall is it back?`,
   ])
     await owner.ok(line);
   const [swap] = (await owner.lines(`schedule|${room}|entries`)).filter((line) => line.includes('|swap|'));
@@ -134,6 +142,7 @@ async function useReleasedFeatures({ open }, name, members) {
   const [flap] = await owner.ok(`trigger|${room}||link|the link flaps`);
   for (const line of [`escalate|${flap}|${name}`, `acknowledge|${flap}|1h|flaps`, `resolve|${flap}`]) await owner.ok(line);
   await awaitLine(owner, `history|${room}`, /@pager.*maintenance/is);
+  await awaitLine(owner, 'history|@pager', /Reminder: /);
   return { owner, room, incident };
 }
 

@@ -196,7 +196,7 @@ fn a_list_item_inside_a_paragraph_is_found() {
 fn an_old_feature_is_reported_outside_of_rules_and_storage() {
     let count = |path, text| crate::formats::old_features(&Source::new(path, text)).len();
     let session = "crates/replica/src/session/core.rs";
-    assert_eq!(count(session, "allows(Feature::RoomOrigins) && allows(chat::Feature::OvertakenTimes)"), 2);
+    assert_eq!(count(session, "allows(Feature::RoomOrigins) && allows(chat::Feature::ShownPushes)"), 2);
     assert_eq!(count(session, "use chat::Feature::*;"), 1);
     assert_eq!(count(session, "Feature::ALL // Feature::Paging"), 0);
     assert_eq!(count("chat/src/rules/import.rs", "has_feature(Feature::Import)"), 0);

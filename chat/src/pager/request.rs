@@ -160,6 +160,18 @@ impl From<PagingRequest> for Request {
     }
 }
 
+/// Returns the feature before which the rules refuse a setting.
+fn feature_of_setting(request: &PagingRequest) -> Option<Feature> {
+    match request {
+        PagingRequest::Set { setting: PagingSetting::Rotation { shifts: Some(shifts), .. }, .. } => {
+            shifts.days.map(|_| Feature::WorkingDays)
+        }
+        PagingRequest::SetTargets { .. } => Some(Feature::Targets),
+        PagingRequest::SetCallers { .. } => Some(Feature::Callers),
+        _ => None,
+    }
+}
+
 impl Rule for Box<PagingRequest> {
     const KIND: ChangeKind = ChangeKind::Oncall;
 
@@ -285,7 +297,7 @@ impl Rule for Box<PagingRequest> {
         entry: &mut ApplyContext<'_>,
     ) -> OrRefused<Outcome, S> {
         self.check_duration::<S>(entry)?;
-        if self.feature().is_some_and(|feature| !storage.has_feature(feature)) {
+        if feature_of_setting(self).is_some_and(|feature| !storage.has_feature(feature)) {
             return Err(Refused(ErrCode::BadRequest));
         }
         if let Some((room, text)) = calls::room_called(storage, me, self)? {
@@ -374,17 +386,6 @@ impl Rule for Box<PagingRequest> {
         let is_target =
             matches!(&**self, PagingRequest::SetTargets { targets: Some(all), .. } if all.names.contains(name));
         self.room() == Some(name) || self.names().contains(name) || is_target
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        match &**self {
-            PagingRequest::Set { setting: PagingSetting::Rotation { shifts: Some(shifts), .. }, .. } => {
-                shifts.days.map(|_| Feature::WorkingDays)
-            }
-            PagingRequest::SetTargets { .. } => Some(Feature::Targets),
-            PagingRequest::SetCallers { .. } => Some(Feature::Callers),
-            _ => None,
-        }
     }
 
     fn cost(&self) -> Cost {

@@ -110,8 +110,7 @@ reads! {
     /// Finds the rooms that a new message would mention, each with the number of further people whom it would reach.
     CountReach { writer: Principal, room: Name, mentions: Mentions } -> Vec<(Name, u64)>,
         "mentions" => mentions::reach(storage, writer, room, mentions)?;
-    /// Finds the names that mean a person on call in a new message, each with its room. There are none before
-    /// [`Feature::TeamMentions`], so no entry names such a person until all replicas can read that.
+    /// Finds the names that mean a person on call in a new message, each with its room.
     FindOnCallRooms { writer: Principal, to: Name, mentions: Mentions } -> Vec<(Name, AccountId)>,
         "send" => mentions::on_call_rooms(storage, writer, to, mentions)?;
     /// Reads the schedule of one of those rooms, unless it is gone. It checks no rights.

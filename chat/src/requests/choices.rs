@@ -239,10 +239,6 @@ impl Rule for ChoiceRequest {
         self.about == *name
     }
 
-    fn feature(&self) -> Option<Feature> {
-        self.about.is_pager().then_some(Feature::PagerMessages)
-    }
-
     fn cost(&self) -> Cost {
         Cost::Flat(CHOICES_MAX)
     }

@@ -15,8 +15,8 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused, catch_refusal};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, Feature, MessageId, MessageLink, Millis, Name, OkLine, Outcome, Principal,
-    Quota, Refusal, Row, Storage, Text, TimeSpan, Until, split_field,
+    AccountId, Effect, ErrCode, EventKind, MessageId, MessageLink, Millis, Name, OkLine, Outcome, Principal, Quota,
+    Refusal, Row, Storage, Text, TimeSpan, Until, split_field,
 };
 
 const DONE: &str = "done";
@@ -271,10 +271,6 @@ impl Rule for LaterRequest {
 
     fn concerns(&self, _: &Name) -> bool {
         false
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Later)
     }
 
     fn cost(&self) -> Cost {

@@ -12,8 +12,8 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, Encoding, ErrCode, Feature, FileHash, Name, OkLine, Outcome, Picture, Principal, Quota, Refusal, Row,
-    Storage, split_field,
+    AccountId, Encoding, ErrCode, FileHash, Name, OkLine, Outcome, Picture, Principal, Quota, Refusal, Row, Storage,
+    split_field,
 };
 
 /// The length of a [`Part`] in base64. SQLite moves the rest of a longer row to other pages, and reads those whenever a search for any
@@ -172,10 +172,6 @@ impl Rule for PictureChange {
 
     fn concerns(&self, name: &Name) -> bool {
         self.name == *name
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Pictures)
     }
 
     fn cost(&self) -> Cost {

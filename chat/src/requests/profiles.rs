@@ -253,10 +253,6 @@ impl Rule for ProfileChange {
         false
     }
 
-    fn feature(&self) -> Option<Feature> {
-        matches!(self, Self::Status(_)).then_some(Feature::Statuses)
-    }
-
     fn cost(&self) -> Cost {
         Cost::Flat(3)
     }

@@ -11,8 +11,7 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, Feature, Name, OkLine, Outcome, Principal, Quota, Refusal, Row, Storage,
-    split_field,
+    AccountId, Effect, ErrCode, EventKind, Name, OkLine, Outcome, Principal, Quota, Refusal, Row, Storage, split_field,
 };
 
 const OFF: &str = "off";
@@ -137,10 +136,6 @@ impl Rule for StarRequest {
 
     fn concerns(&self, name: &Name) -> bool {
         self.chat == *name
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::Stars)
     }
 
     fn cost(&self) -> Cost {

@@ -14,8 +14,8 @@ use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::storage::encoding::encode_fields;
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Row,
-    Storage, split_field,
+    AccountId, Effect, ErrCode, EventKind, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Row, Storage,
+    split_field,
 };
 
 const MARKS_MAX: usize = 100;
@@ -130,10 +130,6 @@ impl Rule for UnreadRequest {
 
     fn concerns(&self, name: &Name) -> bool {
         self.chat == *name
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        self.chat.is_pager().then_some(Feature::PagerMessages)
     }
 
     fn cost(&self) -> Cost {

@@ -113,8 +113,8 @@ mod tests {
         let refusal = |installed, running| refuse_outdated([("a", release(installed))], &report(running)).err();
         assert!(refusal(OLDEST_PEER_RELEASE, &[OLDEST_PEER_RELEASE]).is_none());
         for (installed, running, who) in [
-            ("0.8.0", &[RELEASE][..], "a has 0.8.0, but"),
-            (RELEASE, &["0.8.0"], "replica 2 runs 0.8.0, but"),
+            ("0.9.0", &[RELEASE][..], "a has 0.9.0, but"),
+            (RELEASE, &["0.9.0"], "replica 2 runs 0.9.0, but"),
             (RELEASE, &[], "replica 2 runs an early release, but"),
         ] {
             let why = refusal(installed, running).expect(who).to_string();

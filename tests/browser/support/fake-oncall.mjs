@@ -147,6 +147,7 @@ export class FakeOnCall {
 
   /** The only entries are overrides, whose ids are their ends. @type {Act} */
   schedule({ queue }, [room, what, id]) {
+    if (room === 'rooms') return 'err|BAD_REQUEST|this is not simulated';
     const settings = this.settings(room);
     if (what === 'remove') settings.overrides = settings.overrides.filter(({ until }) => until !== Number(id));
     for (const { name, from, until } of what === 'entries' ? settings.overrides : []) {

@@ -372,7 +372,7 @@ fn periods_keep_their_threads_and_an_older_one_needs_consent() {
 }
 
 #[test]
-#[ignore = "needs the previous release"]
+#[ignore = "nightly: it builds release 0.9.0"]
 fn an_export_that_release_0_9_0_has_imported_doubles_nothing_and_can_add_what_it_skipped() {
     let _turn = together();
     let cluster = start(1, "");

@@ -2,12 +2,14 @@
 //!
 //! Holds: A new release can be installed on one replica at a time.
 
+use std::fs;
+
 use chat::{FLOOR_FORMAT, NEWEST_FORMAT, OLDEST_PEER_RELEASE};
-use drill::{ClusterOptions, wait_until};
+use drill::ClusterOptions;
 
 use super::older_data::{assert_whole, await_format, format_at, unpack};
 use crate::released_programs::released_program;
-use crate::support::harness::{PATIENCE, await_log, binary, says, together};
+use crate::support::harness::{await_log, binary, says, together};
 use crate::support::load::Crew;
 use crate::support::person::Person;
 use crate::support::scripted::Installed;
@@ -29,7 +31,7 @@ fn start(release: &str, mode: &str, data: Option<&str>) -> Installed {
 
 fn upgrade_under_load(mode: &str, data: Option<&str>) {
     let mut installed = start(OLDEST_PEER_RELEASE, mode, data);
-    assert_eq!(format_at(&installed.cluster, 1), if data.is_some() { 0 } else { FLOOR_FORMAT });
+    await_format(&installed.cluster, FLOOR_FORMAT);
     let crew = Crew::start(&installed.cluster, &[("forward", &[1, 2, 3]), ("backward", &[3, 2, 1])]);
     crew.gets_on();
     for (step, (id, is_later)) in [(1, true), (2, true), (1, false), (3, true), (1, true)].into_iter().enumerate() {
@@ -69,39 +71,49 @@ fn the_previous_release_is_upgraded_under_load_while_it_serves_the_data_of_the_f
 
 #[test]
 #[ignore = "needs the previous release"]
-fn a_follower_does_not_serve_until_a_leader_of_the_previous_release_has_allowed_the_floor() {
+fn a_cluster_that_the_previous_release_serves_below_the_floor_is_upgraded_while_a_voter_is_down() {
     let _turn = together();
-    // In this mode, the leader stays while both others are down.
-    let mut installed = start(OLDEST_PEER_RELEASE, "primary-backup", Some(FIRST_RELEASE));
-    let leader = installed.cluster.await_leader().expect("it serves");
-    let (upgraded, down) = (leader % 3 + 1, (leader + 1) % 3 + 1);
-    installed.cluster.kill_all(&[upgraded, down]).expect("they ran");
-    Person::new(&installed.cluster, leader, "early").sends("early", "the leader is alone");
-    installed.choose(upgraded, true);
+    let mut installed = start(OLDEST_PEER_RELEASE, "quorum", None);
     let cluster = &mut installed.cluster;
-    cluster.restart(upgraded).expect("it starts");
+    cluster.kill_all(&[1, 2, 3]).expect("they ran");
+    for id in [1, 2, 3] {
+        fs::remove_dir_all(cluster.data_dir(id)).expect("it is there");
+    }
+    unpack(cluster, FIRST_RELEASE, "quorum");
+    for id in [1, 2] {
+        cluster.restart(id).expect("it starts");
+    }
+    cluster.await_leader().expect("two of three elect a leader");
+    let sent = Person::new(cluster, 1, "early").sends("early", "below the floor").1;
+    await_format(cluster, FLOOR_FORMAT - 1);
 
-    let mut client = Person::at(cluster, upgraded);
-    let is_sent_away = || {
-        let answer = client.asks("login|early");
-        assert!(answer.starts_with("retry|"), "{answer}");
-        (answer.starts_with("retry|NOT_READY|") && answer.contains("waits for the upgrade")).then_some(())
-    };
-    wait_until("the follower sends its clients away", PATIENCE, is_sent_away).expect("it is below the floor");
-    Person::back(cluster, leader, "early").0.sends("early", "the leader still serves");
-    assert_eq!(format_at(cluster, leader), 0);
+    for id in [1, 2] {
+        installed.cluster.terminate(id).expect("it ran");
+        installed.choose(id, true);
+        installed.cluster.restart(id).expect("it starts");
+        installed.cluster.await_leader().expect("either release leads");
+        let answer = Person::at(&installed.cluster, id).asks("login|early");
+        assert!(answer.starts_with("retry|") || format_at(&installed.cluster, id) == FLOOR_FORMAT, "{answer}");
+    }
+    await_format(&installed.cluster, FLOOR_FORMAT);
 
-    cluster.restart(down).expect("it starts");
-    await_format(cluster, FLOOR_FORMAT);
-    Person::back(cluster, upgraded, "early").0.sends("early", "now the follower serves too");
+    installed.cluster.restart(3).expect("it starts");
+    for id in [1, 2, 3] {
+        assert_whole(&installed.cluster, id, FIRST_RELEASE, "quorum");
+        let history = Person::back(&installed.cluster, id, "early").0.reply_to("history|early").data;
+        assert!(history[0].starts_with(&format!("past|{sent}|")), "{history:?}");
+    }
+    await_format(&installed.cluster, FLOOR_FORMAT);
+    installed.install(3, true);
+    await_format(&installed.cluster, NEWEST_FORMAT);
 }
 
 #[test]
-#[ignore = "nightly: it builds release 0.8.0"]
+#[ignore = "nightly: it builds release 0.9.0"]
 fn an_older_release_is_refused_and_keeps_its_data_until_all_replicas_are_stopped_once() {
     let _turn = together();
     for mode in MODES {
-        let mut installed = start("0.8.0", mode, None);
+        let mut installed = start("0.9.0", mode, None);
         let crew = Crew::start(&installed.cluster, &[("writer", &[3, 2, 1])]);
         crew.gets_on();
 
@@ -111,7 +123,7 @@ fn an_older_release_is_refused_and_keeps_its_data_until_all_replicas_are_stopped
         installed.choose(2, true);
         installed.cluster.restart(2).expect("it starts");
         for id in [2, 3] {
-            await_log(&installed.cluster, id, "upgrade all replicas to 0.9.0 first, or stop all replicas once");
+            await_log(&installed.cluster, id, "upgrade all replicas to 0.10.0 first, or stop all replicas once");
         }
         crew.gets_on();
         installed.install(2, false);

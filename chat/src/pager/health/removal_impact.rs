@@ -50,19 +50,15 @@ pub enum ImpactKind {
     RotationLosesMember,
     /// The room stays, but has no members left to page.
     RoomLosesLastMember,
-    /// The room may hold other people's messages, and is deleted with the account because format 16 is not enabled. Only a
-    /// replica of the previous release serves such data.
-    HistoryEnds,
 }
 
-const KIND_WORDS: [(ImpactKind, &str); 7] = [
+const KIND_WORDS: [(ImpactKind, &str); 6] = [
     (ImpactKind::IncidentEnds, "incident"),
     (ImpactKind::HeartbeatEnds, "heartbeat"),
     (ImpactKind::IncidentLosesSender, "sender"),
     (ImpactKind::HeartbeatLosesReporter, "reporter"),
     (ImpactKind::RotationLosesMember, "rotation"),
     (ImpactKind::RoomLosesLastMember, "empty"),
-    (ImpactKind::HistoryEnds, "history"),
 ];
 
 /// One consequence of a removal.

@@ -218,10 +218,6 @@ impl Rule for Box<MonitorRequest> {
         self.request.concerns(name)
     }
 
-    fn feature(&self) -> Option<Feature> {
-        self.details.is_numbered.then_some(Feature::UnseenTriggers)
-    }
-
     fn cost(&self) -> Cost {
         Cost::PerRow(self.request.cost().rows() + self.details.alerts.as_ref().map_or(0, |list| list.alerts.len() / 8))
     }

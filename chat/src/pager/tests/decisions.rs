@@ -314,15 +314,3 @@ fn the_longest_arrival_fits_its_limit() {
     assert_eq!(Arrival::parse(&word).map(|arrival| arrival.to_string()).as_ref(), Some(&word));
     assert!(word.len() <= Arrival::BYTES_MAX);
 }
-
-#[test]
-fn only_a_new_detail_of_a_monitors_request_waits_for_its_format() {
-    for (details, feature) in [("hook|new|", None), ("hook|numbered|", Some(Feature::UnseenTriggers))] {
-        let Some(Command::Change { change: change @ Change::Monitor(_), .. }) =
-            Command::parse(&format!("bob#2|monitor||||{details}38|#ops|k"))
-        else {
-            panic!("{details}")
-        };
-        assert_eq!(change.feature(), feature, "{details}");
-    }
-}

@@ -87,7 +87,7 @@ fn only_the_owner_sets_targets_and_each_must_exist() {
 #[test]
 fn the_new_settings_wait_for_their_format() {
     let mut world = rotation();
-    world.state.set_format(FLOOR_FORMAT);
+    world.state.set_format(Feature::Targets.format() - 1);
     for setting in ["then|1|cy", "callers|anyone", "rotation|ann|1d mon-fri|2027-01-04T09:00[UTC]"] {
         assert_eq!(world.request("ann", &format!("set|#ops|{setting}")), "err|BAD_REQUEST", "{setting}");
     }
@@ -104,7 +104,8 @@ fn a_setting_that_is_repeated_changes_and_announces_nothing_since_format_20() {
         "then|2|#leads,max",
         "callers|anyone",
     ];
-    for (format, settings) in [(NEWEST_FORMAT, &settings[..]), (FLOOR_FORMAT, &settings[..4])] {
+    let before = Feature::UnchangedSettings.format() - 1;
+    for (format, settings) in [(NEWEST_FORMAT, &settings[..]), (before, &settings[..4])] {
         let mut world = company();
         world.state.set_format(format);
         for setting in settings {
@@ -112,7 +113,7 @@ fn a_setting_that_is_repeated_changes_and_announces_nothing_since_format_20() {
                 world.succeed("ann", &format!("set|#ops|{setting}"));
                 !world.effects.is_empty()
             });
-            assert_eq!(effects, [true, format == FLOOR_FORMAT], "{setting}");
+            assert_eq!(effects, [true, format == before], "{setting}");
         }
     }
 }

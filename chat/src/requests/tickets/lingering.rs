@@ -12,8 +12,7 @@ use crate::requests::numbers;
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::{
-    DisplayName, Effect, ErrCode, Feature, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage,
-    TicketId,
+    DisplayName, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, TicketId,
 };
 
 /// The ticket that a lingering connection had.
@@ -61,10 +60,6 @@ impl Rule for LingeringSignOut {
 
     fn concerns(&self, _: &Name) -> bool {
         false
-    }
-
-    fn feature(&self) -> Option<Feature> {
-        Some(Feature::LingeringLogins)
     }
 
     fn cost(&self) -> Cost {

@@ -3,7 +3,7 @@
 use super::script::{play, resume};
 use super::*;
 use crate::limits::{SAVED_MAX, STARS_MAX};
-use crate::requests::{self, Request};
+use crate::requests;
 use crate::{HistoryPosition, reads, saved_messages, starred_chats};
 
 const CYD: AccountId = AccountId(3);
@@ -203,11 +203,6 @@ fn the_chat_with_the_pager_is_listed_and_read_but_takes_no_message() {
             Err(ErrCode::BadName),
             "{line}"
         );
-    }
-    // The previous release could not read these entries.
-    for line in ["notify|@pager|all", "unread|@pager|10", "star|ann", "later|8"] {
-        let Ok(Request::Change(change)) = requests::parse(line, true).request else { panic!("{line}") };
-        assert_eq!(change.feature().map(Feature::format), Some(20), "{line}");
     }
 }
 

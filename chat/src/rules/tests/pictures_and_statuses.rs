@@ -3,7 +3,7 @@
 use super::script::{command, play, resume};
 use super::*;
 use crate::limits::PICTURE_BYTES_MAX;
-use crate::{AccountProfile, Feature, Picture, reads, requests};
+use crate::{AccountProfile, Picture, reads, requests};
 
 fn jpeg(bytes: usize) -> Picture {
     let content = Vec::from_iter([0xff, 0xd8, 0xff].into_iter().chain((0..=250).cycle()).take(bytes));
@@ -72,17 +72,15 @@ fn a_new_account_of_the_same_name_has_neither() {
 }
 
 #[test]
-fn both_wait_for_their_format_and_are_read_back_from_the_log() {
+fn both_are_read_back_from_the_log() {
     let world = play("format 20");
-    for (step, feature) in [
-        ("bob profile|status|2h|a|b", Some(Feature::Statuses)),
-        ("bob profile|status|2030-01-01|a", Some(Feature::Statuses)),
-        ("bob profile|status|", Some(Feature::Statuses)),
-        ("bob#2|43|picture|bob|/9j/", Some(Feature::Pictures)),
-        ("bob profile|pause|2h", None),
+    for step in [
+        "bob profile|status|2h|a|b",
+        "bob profile|status|2030-01-01|a",
+        "bob profile|status|",
+        "bob#2|43|picture|bob|/9j/",
     ] {
         let command = command(&world, step);
-        assert!(matches!(&command, Command::Change { change, .. } if change.feature() == feature), "{step}");
         assert_eq!(Command::parse(&command.to_string()), Some(command));
     }
 }

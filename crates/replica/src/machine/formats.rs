@@ -44,9 +44,6 @@ pub const fn format_of(feature: Feature) -> Format {
 fn required_feature(command: &Command) -> Option<Feature> {
     match command {
         Command::Change { change, .. } => change.feature(),
-        Command::Tell(_) => Some(Feature::PagerMessages),
-        Command::ShownPushes(_) => Some(Feature::ShownPushes),
-        Command::Send { context, .. } if !context.on_call.is_empty() => Some(Feature::TeamMentions),
         _ => None,
     }
 }

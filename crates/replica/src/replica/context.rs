@@ -14,7 +14,6 @@ use super::cluster::paging_setups::PagingSetups;
 use super::events::Action;
 use super::maintenance::clocks::Clocks;
 use super::settings::{Now, ReplicaSettings};
-use crate::machine::FLOOR;
 use crate::wire::PeerLine;
 
 /// After this time without the leader that others still follow, plus a round trip, this replica counts as cut off. If the leader has died
@@ -148,13 +147,12 @@ impl Context {
         self.formats.voters_without(format, self.node.log().voters())
     }
 
-    /// Moves the log towards the newest format: a leader appends the entry that is due, and a follower below the floor asks for it.
+    /// Moves the log towards the newest format: a leader appends the entry that is due, and a follower below the floor waits for it.
     pub fn advance_format(&mut self) {
         let Some((term, leader)) = self.destination() else { return };
         if leader != self.id() {
             if self.formats.is_below_floor() {
-                self.formats.record_request(self.now.at);
-                self.send_to_peer(leader, PeerLine::Allow(FLOOR));
+                self.formats.record_wait(self.now.at);
             }
         } else if let Some(format) = self.formats.due(term, self.node.log().voters()) {
             let last = self.node.last();

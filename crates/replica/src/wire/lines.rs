@@ -37,7 +37,7 @@ pub enum PeerLine {
     Disk(u64),
     /// Asks the leader to hold proposals back because the sender's state is behind, or ends that request.
     Behind(bool),
-    /// Asks the leader to allow entries of this format, because the sender does not serve without it.
+    /// Asks the leader to allow entries of this format. Only the previous release sends it.
     Allow(Format),
     /// A message about an attached file.
     File(FileLine),

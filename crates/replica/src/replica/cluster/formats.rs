@@ -1,8 +1,8 @@
 //! When the log moves to a newer format: see [`crate::machine::formats`] for what a format is.
 //!
 //! - A leader whose log is below [`FLOOR`] allows that at once. The handshake admits no replica that cannot read it.
-//! - A leader of the previous release does so only when it is asked, and only if all voters are up. So a follower below the floor keeps
-//!   asking. No replica serves below the floor.
+//! - A leader of the previous release does so only once all voters are up and read it. Until then its followers of this release wait,
+//!   because no replica serves below the floor.
 //! - The leader allows its newest format as soon as all voters read it. Until then, a request that needs it gets `retry|UPGRADING`.
 //!
 //! # Promises
@@ -32,14 +32,14 @@ pub struct ClusterFormats {
     reads: BTreeMap<ReplicaId, Format>,
     /// The format that this replica has allowed as the leader of that term. It appends that entry only once.
     written: Option<(Term, Format)>,
-    /// When this replica first asked a leader for the floor.
-    asked_at: Option<Instant>,
+    /// When this replica first followed a leader while it was below the floor.
+    began_to_wait: Option<Instant>,
 }
 
 impl ClusterFormats {
     /// Creates the tracker for a replica whose state has applied an entry that allows the format `allowed`.
     pub fn new(me: ReplicaId, known: machine::Formats, allowed: Format) -> Self {
-        Self { known, allowed, reads: [(me, known.newest)].into(), written: None, asked_at: None }
+        Self { known, allowed, reads: [(me, known.newest)].into(), written: None, began_to_wait: None }
     }
 
     /// The newest format that this build reads.
@@ -66,9 +66,9 @@ impl ClusterFormats {
         self.allowed < FLOOR
     }
 
-    /// Returns since when this replica has asked for the floor in vain.
+    /// Returns since when this replica has waited for its leader to allow the floor.
     pub fn waiting_since(&self) -> Option<Instant> {
-        self.asked_at.filter(|_| self.is_below_floor())
+        self.began_to_wait.filter(|_| self.is_below_floor())
     }
 
     /// Returns the voters that are not known to read `format`. In `primary-backup` mode the caller includes the replicas that currently
@@ -78,13 +78,13 @@ impl ClusterFormats {
     }
 
     /// Returns whether the replica `id` is linked, and reads `format`.
-    pub fn is_read_by(&self, id: ReplicaId, format: Format) -> bool {
+    fn is_read_by(&self, id: ReplicaId, format: Format) -> bool {
         self.reads.get(&id).is_some_and(|reads| *reads >= format)
     }
 
-    /// Records that this replica, as a follower, asks its leader for the floor.
-    pub fn record_request(&mut self, now: Instant) {
-        self.asked_at.get_or_insert(now);
+    /// Records that this replica, as a follower, waits for its leader to allow the floor.
+    pub fn record_wait(&mut self, now: Instant) {
+        self.began_to_wait.get_or_insert(now);
     }
 
     /// Returns the format that the leader of `term` must allow now, unless it has appended that entry already.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use chat::limits::TICKETS_PER_ACCOUNT_MAX;
-use chat::{AccountId, Feature, FormerTicket};
-use plainsong_consensus::{Format, ReplicaId};
+use chat::{AccountId, FormerTicket};
+use plainsong_consensus::ReplicaId;
 
 use crate::replica::context::Context;
 use crate::session::messages::SessionId;
@@ -17,9 +17,7 @@ pub(crate) struct LingeringLogins(BTreeMap<(AccountId, ReplicaId, SessionId), Fo
 impl LingeringLogins {
     /// Records a change at this replica, and tells the others.
     pub fn announce(&mut self, cx: &mut Context, line: LingeringLine) {
-        for peer in cx.cluster.links.ids() {
-            send(cx, peer, line.clone());
-        }
+        cx.send_to_all_peers(PeerLine::Lingering(line.clone()));
         self.record(cx.id(), line);
     }
 
@@ -36,7 +34,8 @@ impl LingeringLogins {
         self.on_link_down(peer);
         for (&(account, at, SessionId(session)), ticket) in &self.0 {
             if at == cx.id() {
-                send(cx, peer, LingeringLine::Began { account, session, ticket: ticket.clone() });
+                let line = LingeringLine::Began { account, session, ticket: ticket.clone() };
+                cx.send_to_peer(peer, PeerLine::Lingering(line));
             }
         }
     }
@@ -56,16 +55,9 @@ impl LingeringLogins {
     }
 }
 
-/// The previous release would end the link at such a line.
-fn send(cx: &mut Context, peer: ReplicaId, line: LingeringLine) {
-    if cx.formats.is_read_by(peer, Format(Feature::LingeringLogins.format())) {
-        cx.send_to_peer(peer, PeerLine::Lingering(line));
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use chat::{FLOOR_FORMAT, NEWEST_FORMAT, TicketId};
+    use chat::TicketId;
 
     use super::*;
     use crate::machine::Formats;
@@ -93,12 +85,9 @@ mod tests {
     }
 
     #[test]
-    fn a_new_link_is_told_of_the_local_connections_if_its_release_reads_that() {
-        for (reads, told) in [(NEWEST_FORMAT, 2), (FLOOR_FORMAT, 0)] {
-            let mut cx = voter(3, Formats::RELEASED).0.cx;
-            cx.formats.link_up(ReplicaId(2), Format(reads));
-            logins().on_link_up(&mut cx, ReplicaId(2));
-            assert_eq!(cx.to_peers.get(&ReplicaId(2)).map_or(0, Vec::len), told);
-        }
+    fn a_new_link_is_told_of_the_local_connections() {
+        let mut cx = voter(3, Formats::RELEASED).0.cx;
+        logins().on_link_up(&mut cx, ReplicaId(2));
+        assert_eq!(cx.to_peers[&ReplicaId(2)].len(), 2);
     }
 }

@@ -24,10 +24,9 @@ pub mod test_notifications;
 
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Answer, Effect, Feature, Millis};
+use chat::{AccountId, Answer, Effect, Millis};
 use plainsong_consensus::Index;
 
-use crate::machine::format_of;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
@@ -71,12 +70,10 @@ impl Notifier {
             AnsweredAt { applied, newest: cx.message_id_at(applied), now: cx.now.at, wall: Millis(cx.agreed_time()) };
         match self.0.on_answer(check, answer, at) {
             Some(Notification::AwayCommand(unread)) => cx.act(Action::RunAwayCommand(unread)),
-            Some(Notification::Push(push)) => {
-                match push.entry().filter(|_| cx.formats.allowed >= format_of(Feature::ShownPushes)) {
-                    Some(entry) => cx.write(Tag::Push(push), &entry),
-                    None => cx.act(Action::Push(push)),
-                }
-            }
+            Some(Notification::Push(push)) => match push.entry() {
+                Some(entry) => cx.write(Tag::Push(push), &entry),
+                None => cx.act(Action::Push(push)),
+            },
             None => {}
         }
     }

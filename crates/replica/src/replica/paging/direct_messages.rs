@@ -5,11 +5,10 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Command, Effect, Feature, Millis, reads};
+use chat::{AccountId, Command, Effect, Millis, reads};
 use plainsong_consensus::Term;
 
 use super::wakeups::Wakeups;
-use crate::machine::format_of;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
 
@@ -49,8 +48,7 @@ impl LeaderTask for PagerMessages {
     }
 
     fn tick(&mut self, cx: &mut TaskContext<'_, Tag>) {
-        let is_enabled = cx.is_active_leader() && cx.formats.allowed >= format_of(Feature::PagerMessages);
-        let term = is_enabled.then(|| cx.node.status().term);
+        let term = cx.is_active_leader().then(|| cx.node.status().term);
         if term != self.term {
             *self = Self { term, in_flight: self.in_flight, ..Self::default() };
         }
@@ -94,7 +92,6 @@ mod tests {
     use plainsong_consensus::Index;
 
     use super::*;
-    use crate::machine::FLOOR;
     use crate::replica::Replica;
     use crate::replica::testkit::{elect, leader_with_ntfy, voter_with_ntfy};
 
@@ -107,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_leader_with_the_format_reads_the_due_times_and_only_once() {
+    fn only_a_leader_reads_the_due_times_and_only_once() {
         let (mut replica, now) = voter_with_ntfy(&[]);
         let mut task = PagerMessages::default();
         assert_eq!(tick(&mut replica, &mut task), "[]");
@@ -115,9 +112,6 @@ mod tests {
         assert_eq!(task.wakeups.pop_due(Millis(0)), None, "a follower would keep it for ever");
 
         let (mut replica, _) = elect((replica, now));
-        let newest = std::mem::replace(&mut replica.cx.formats.allowed, FLOOR);
-        assert_eq!(tick(&mut replica, &mut task), "[]");
-        replica.cx.formats.allowed = newest;
         assert_eq!([(); 2].map(|()| tick(&mut replica, &mut task)), ["[Times]", "[]"]);
         task.on_applied(&due(2), now.at);
         assert_eq!(tick(&mut replica, &mut task), "[Tell(AccountId(2))]");

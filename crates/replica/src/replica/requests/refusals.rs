@@ -114,7 +114,7 @@ fn long_out_of_contact(cx: &Context) -> Option<RetryLater> {
     (lost >= cx.settings.request_timeout + cx.round_trips(2)).then(|| no_leader(cx, lost))
 }
 
-/// Returns the refusal for new requests if this replica has asked for the floor for longer than a request may wait.
+/// Returns the refusal for new requests if this replica has waited for the floor for longer than a request may wait.
 fn long_below_floor(cx: &Context) -> Option<RetryLater> {
     cx.formats.waiting_since().filter(|since| *since + cx.settings.request_timeout <= cx.now.at)?;
     below_floor(cx)

@@ -22,7 +22,7 @@ pub struct RelayCall {
 /// How far a replica's log had come when it answered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogProgress {
-    /// The newest format that is enabled.
+    /// The newest format that is enabled. Only the previous release looks at it.
     pub format: Format,
     pub committed: u64,
 }

@@ -160,7 +160,7 @@ impl<'a> PostContext<'a> {
     }
 
     /// Returns the progress of the log at the replica that serves `session`.
-    pub(super) fn progress(&self, session: &PostSession) -> LogProgress {
+    fn progress(&self, session: &PostSession) -> LogProgress {
         match session {
             PostSession::Local(_) => self.listener.relay.progress(),
             PostSession::Monitor(session) => session.progress,

@@ -128,7 +128,7 @@ impl Delivery<'_> {
         let is_own_key = own_key.is_some();
         let key = own_key.take().unwrap_or_else(random_key);
         let arrival = posting.arrival(session, origin).await;
-        let line = change.line(&key, is_own_key, arrival, posting.progress(session).format);
+        let line = change.line(&key, is_own_key, arrival);
         posting.submit(session, &line, true).await
     }
 

@@ -1,9 +1,7 @@
 //! What a hook has read, and the requests of the line protocol that carry it out.
 
 use chat::requests::numbers::SEND;
-use chat::{Alert, AlertList, Arrival, Dedup, Feature, Key, KeyPurpose, Millis, Name, Reading, Severity};
-use plainsong_consensus::Format;
-use plainsong_replica::machine::format_of;
+use chat::{Alert, AlertList, Arrival, Dedup, Key, KeyPurpose, Millis, Name, Reading, Severity};
 
 use crate::http::posts::dedup::fit_dedup;
 use crate::http::posts::layout::{fit_parts, join_lines};
@@ -48,10 +46,9 @@ pub struct IncidentChange {
 }
 
 impl IncidentChange {
-    /// Returns the request line. `format` is the newest one that the log has enabled.
-    pub fn line(&self, key: &Key, has_own_key: bool, arrival: Option<Arrival>, format: Format) -> String {
-        let is_numbered = self.prefix.is_numbered && format >= format_of(Feature::UnseenTriggers);
-        let prefix = MonitorPrefix { has_own_key, is_numbered, arrival, ..self.prefix.clone() };
+    /// Returns the request line.
+    pub fn line(&self, key: &Key, has_own_key: bool, arrival: Option<Arrival>) -> String {
+        let prefix = MonitorPrefix { has_own_key, arrival, ..self.prefix.clone() };
         format!("@{key}|{prefix}|{}", self.request)
     }
 }

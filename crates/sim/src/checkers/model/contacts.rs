@@ -243,7 +243,7 @@ impl Model {
         for id in &incidents {
             self.acknowledge(entry, page.account, *id, None, page.as_of);
         }
-        if !self.paging.has_format_20 || !is_unused || page.room == 0 {
+        if !is_unused || page.room == 0 {
             return Ok(Expected::Counted(incidents.len() as u64));
         }
         let pages =

@@ -257,8 +257,6 @@ pub struct Incidents {
     /// The id of the entry and `what|name|incident` of each event.
     pub(super) events: Vec<(u64, String)>,
     pub(super) transitions: Vec<Transition>,
-    /// Whether the log has allowed format 20.
-    pub has_format_20: bool,
     /// The ids of the overflow incidents.
     pub overflows: BTreeSet<u64>,
     pub(super) duties: BTreeMap<u64, Timeline<Duty>>,

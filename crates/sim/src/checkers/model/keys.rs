@@ -132,7 +132,7 @@ impl Model {
     }
 
     pub(super) fn tell_of_created_keys(&mut self, entry: Applying, creator: u64, what: &str) {
-        let keys = self.keys_at(entry.id).filter(|key| key.creator == creator && self.paging.has_format_20);
+        let keys = self.keys_at(entry.id).filter(|key| key.creator == creator);
         let describe = |Key { id, room, purpose, program, .. }: &Key| {
             let [name, program] = [creator, *program].map(|account| self.name_of(account));
             let effect = match purpose.as_str() {

@@ -92,7 +92,7 @@ impl Model {
 
     /// Queues a direct message from `@pager`.
     pub(super) fn tell_person(&mut self, account: u64, text: String) {
-        let is_accepted = self.paging.has_format_20 && !self.is_deleted(account);
+        let is_accepted = !self.is_deleted(account);
         let queue = self.later.queued.entry(account).or_default();
         if is_accepted && queue.len() < QUEUED_MAX {
             queue.push_back(text);

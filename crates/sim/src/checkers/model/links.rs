@@ -196,7 +196,7 @@ impl Model {
     }
 
     fn record_use(&mut self, entry: Applying, id: u64, account: u64) {
-        if let Some(link) = self.links.iter_mut().find(|link| link.id == id).filter(|_| self.paging.has_format_20) {
+        if let Some(link) = self.links.iter_mut().find(|link| link.id == id) {
             link.users.insert(account, entry.id);
         }
     }

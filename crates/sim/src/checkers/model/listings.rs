@@ -170,7 +170,6 @@ impl Model {
 
     /// Returns whether a reader of the message is in the team with this name, or `None` if `me` knows no such team, or it is empty.
     fn team_has_reader(&self, me: u64, (id, from): (u64, u64), name: &str, readers: &[u64], now: u64) -> Option<bool> {
-        self.questions.since.filter(|since| *since <= now)?;
         let room_called = |word: &str| self.rooms.named_at(&format!("#{word}"), now);
         let may_call =
             |room: &u64| self.rooms.can_see(me, *room, now) || self.paging.roster_at(*room, now).takes_callers;

@@ -100,7 +100,6 @@ impl Model {
         let rating = Rating::of(details.severity.as_ref());
         notification.is_worse =
             before.is_some_and(|id| !self.paging.incidents[&id].group.coverage.firing.rating.covers(rating));
-        notification.counts_if_unseen = self.paging.has_format_20;
         let arrival = notification.statement.arrival;
         let key = (room, alert.clone());
         let history: KeyHistory = self.paging.keys.get(&key).cloned().unwrap_or_default();
@@ -216,7 +215,7 @@ impl Details {
             has_expired,
             is_numbered: false,
             is_worse: false,
-            counts_if_unseen: false,
+            counts_if_unseen: true,
             logged: Millis(logged),
         }
     }

@@ -507,9 +507,6 @@ impl Model {
             ("restored" | "enough-space", open) => open.into_iter().for_each(|id| self.resolve(entry, sender, id)),
             (_, open) => {
                 match open {
-                    Some(id) if !self.paging.has_format_20 && self.newest_text(id) != Some(text) => {
-                        return Err("NO_SUCH_MESSAGE");
-                    }
                     Some(id) => _ = self.repeat_trigger(entry, sender, id, text),
                     None => {
                         let alert = Some((sender, dedup.to_owned()));

@@ -8,8 +8,6 @@ const LINKED_MAX: usize = 10;
 
 #[derive(Default)]
 pub struct Questions {
-    /// The id of the entry from which teams can be mentioned.
-    pub since: Option<u64>,
     /// By message and name: whether the person on call could read the message.
     pub was_read: BTreeMap<(u64, String), bool>,
     /// By room: each message with the person whom it has asked.

@@ -64,8 +64,6 @@ struct Logged {
     before: Option<u64>,
     after: Option<u64>,
     has_opened: bool,
-    /// Whether it was logged during an upgrade, under the rules of the previous release.
-    has_old_rules: bool,
 }
 
 #[derive(Default)]
@@ -400,8 +398,7 @@ impl Paging {
         let Notified { room, alert, arrival, previous, before, after } = notified;
         let post = self.outages.posts[&(arrival.receiver, arrival.position, alert.1.clone())];
         let opened = model.paging.incident(id);
-        let has_old_rules = !model.paging.has_format_20;
-        let new = Logged { id, post, arrival, before, after, has_opened: opened.is_some(), has_old_rules };
+        let new = Logged { id, post, arrival, before, after, has_opened: opened.is_some() };
         let earlier = self.outages.logged.entry((room, alert)).or_default();
         let story = Story {
             new,
@@ -410,15 +407,11 @@ impl Paging {
             opened,
             is_held: opened.is_some_and(|incident| model.is_hold_for(incident)),
         };
-        // The previous release promises nothing for a clock that is set back, or for a repeated event.
-        let all = || story.earlier.iter().chain([&new]);
-        let has_old_rules = all().any(|one| one.has_old_rules);
         let cases = match post.says {
-            _ if has_old_rules && all().any(|one| one.set_back() > 0) => Vec::new(),
             Says::Firing | Says::Began => vec![
                 story.check_lasting_outage(),
-                (!has_old_rules).then(|| story.check_worse_trigger()).flatten(),
-                (!has_old_rules).then(|| story.check_repeated_event()).flatten(),
+                story.check_worse_trigger(),
+                story.check_repeated_event(),
                 story.check_outdated_trigger(),
                 story.check_overtaken_trigger(),
                 story.check_echo(),

@@ -128,8 +128,7 @@ fn only_a_new_request_is_refused_during_an_upgrade() {
 }
 
 #[test]
-fn a_follower_below_the_floor_asks_for_it_and_holds_its_requests_until_then() {
-    let asks = |line: &PeerLine| *line == PeerLine::Allow(FLOOR);
+fn a_follower_below_the_floor_holds_its_requests_until_that_is_allowed() {
     let forwards = |line: &PeerLine| matches!(line, PeerLine::Frame(Frame::Forward { .. }));
     let queries = |actions: &[Action]| {
         actions.iter().any(|action| matches!(action, Action::Prefetch(..) | Action::State(StateJob::Query(_))))
@@ -142,16 +141,15 @@ fn a_follower_below_the_floor_asks_for_it_and_holds_its_requests_until_then() {
     follower.replica.requests.reads.push_local(read);
     for _ in 0..2 {
         let (_, actions) = follower.pass(Duration::from_millis(250));
-        assert!(sends(&actions, asks) && !sends(&actions, forwards) && !queries(&actions), "{actions:?}");
+        assert!(!sends(&actions, forwards) && !queries(&actions), "{actions:?}");
     }
     let actions = follower.follow(Body::Allow(FLOOR));
     assert!(sends(&actions, forwards) && queries(&actions), "{actions:?}");
-    assert!(!sends(&follower.pass(Duration::from_millis(250)).1, asks));
 }
 
 #[test]
 fn a_follower_that_stays_below_the_floor_sends_its_clients_elsewhere() {
-    let mut follower = Voter::new(Format(18));
+    let mut follower = Voter::new(Format(FLOOR.0 - 1));
     let at = |id| Address::new(ReplicaId(id), format!("127.0.0.1:500{id}"), format!("127.0.0.1:700{id}"));
     follower.replica.cx.cluster.set_addresses((1..=3).map(|id| (ReplicaId(id), at(id))).collect());
     follower.replica.cx.cluster.voters = (1..=3).map(member).collect();
@@ -160,7 +158,7 @@ fn a_follower_that_stays_below_the_floor_sends_its_clients_elsewhere() {
     follower.replica.handle(follower.now, Event::State(vec![applied]));
     follower.pass(Duration::from_millis(250));
     let health = follower.replica.health(follower.now.at);
-    assert!(health.unhealthy_reason.as_ref().is_some_and(|why| why.contains("format 19")), "{health:?}");
+    assert!(health.unhealthy_reason.as_ref().is_some_and(|why| why.contains(&format!("format {FLOOR}"))), "{health:?}");
     assert!(!health.start.is_complete);
 
     follower.pass(Duration::from_secs(5));

@@ -8,7 +8,7 @@ use plainsong_testkit::MapStorage;
 
 use super::slots::{ACCOUNT_ATTEMPTS_MAX, HOST_ATTEMPTS_MAX};
 use super::*;
-use crate::machine::{FLOOR, Formats};
+use crate::machine::Formats;
 use crate::replica::events::Action;
 use crate::replica::notifications::scheduler::{Notification, RETRY_PAUSE, Scheduler};
 use crate::replica::notifications::{Notifier, Tag};
@@ -651,19 +651,16 @@ fn the_record_of_what_a_device_shows_is_bounded_and_ends_with_its_subscription()
 }
 
 #[test]
-fn a_text_waits_for_its_entry_unless_the_format_has_none() {
-    for (format, waits) in [(Formats::RELEASED.newest, true), (FLOOR, false)] {
-        let mut leader = Leader::new();
-        leader.apply("ann#2|5|bob|hi");
-        leader.now += READ_WITHIN;
-        let (check, query) = leader.next_check().expect("it is due");
-        let Ok(answer) = chat::answer(&leader.state, &query);
-        let (mut replica, _) = testkit::leader(Formats::RELEASED);
-        replica.cx.formats.allowed = format;
-        replica.cx.now = Now { at: leader.now, wall: leader.wall().0 };
-        let mut notifier = Notifier(leader.scheduler);
-        let requests = replica.requests_of(|cx| notifier.on_answer(cx, check, answer, Index(leader.index)));
-        let is_sent = replica.cx.actions.iter().any(|action| matches!(action, Action::Push(_)));
-        assert_eq!((matches!(requests[..], [Tag::Push(_)]), is_sent), (waits, !waits));
-    }
+fn a_text_waits_for_its_entry() {
+    let mut leader = Leader::new();
+    leader.apply("ann#2|5|bob|hi");
+    leader.now += READ_WITHIN;
+    let (check, query) = leader.next_check().expect("it is due");
+    let Ok(answer) = chat::answer(&leader.state, &query);
+    let (mut replica, _) = testkit::leader(Formats::RELEASED);
+    replica.cx.now = Now { at: leader.now, wall: leader.wall().0 };
+    let mut notifier = Notifier(leader.scheduler);
+    let requests = replica.requests_of(|cx| notifier.on_answer(cx, check, answer, Index(leader.index)));
+    assert!(matches!(requests[..], [Tag::Push(_)]));
+    assert!(!replica.cx.actions.iter().any(|action| matches!(action, Action::Push(_))));
 }

@@ -93,12 +93,7 @@ impl<'a> Run<'a> {
         let time = if is_late { self.sent[at] } else { self.now() };
         let arrival =
             Arrival { receiver: host, position: time.0, earliest: time, latest: time, is_late, is_abandoned: is_late };
-        let line = self.story.changes[at].line(
-            &Key::new("k").expect("a key"),
-            false,
-            Some(arrival),
-            plainsong_consensus::Format(NEWEST_FORMAT),
-        );
+        let line = self.story.changes[at].line(&Key::new("k").expect("a key"), false, Some(arrival));
         let Some(Ok(Request::Change(change))) = requests::parse_from_monitor(&line, true).map(|parsed| parsed.request)
         else {
             panic!("{line}")
