@@ -253,6 +253,9 @@ features! {
     TeamMentions = 20,
     /// The messages that a device may show are recorded before they are pushed.
     ShownPushes = 20,
+
+    /// `@pager` sends a person on call the link to a message that mentions them in a public room which they have not joined.
+    OnCallLinks = 21,
 }
 
 #[cfg(test)]

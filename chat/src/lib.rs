@@ -83,7 +83,7 @@ pub use reads::import_survey::{Fingerprint, HolderState, ImportSurvey, NameHolde
 pub use reads::imports::{ImportInquiry, ImportStatus};
 pub use reads::integrations::NamedIntegration;
 pub use reads::login::{Credential, LoggedIn};
-pub use reads::mentions::UnmatchedMention;
+pub use reads::mentions::{MentionWarnings, ShadowedMention, UnmatchedMention};
 pub use reads::people::{AccountProfile, NamedLink, Pins, Traits};
 pub use reads::shown::ShownRanges;
 pub use reads::threads::{ThreadDetails, ThreadPage, ThreadSummary};

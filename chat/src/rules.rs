@@ -38,6 +38,7 @@ mod import;
 pub(crate) mod mentions;
 pub(crate) mod message_extras;
 pub(super) mod notices;
+mod on_call_links;
 pub(super) mod operator;
 pub(super) mod outcome;
 pub(super) mod quota;

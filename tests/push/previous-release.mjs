@@ -204,6 +204,14 @@ describe('the previous release', { concurrency: 2 }, () => {
       await install(team, replica, TODAY);
       const { owner, room } = await useReleasedFeatures(team, `team${replica.id}`, ['bob']);
       assert.equal((await owner.ok('activity'))[2], 'ready');
+      // The new rule waits for the last replica.
+      await owner.ok(`join|${room}-help`);
+      const isLinked = async () => {
+        const { id } = await owner.send(`${room}-help`, '@oncall-db hello');
+        return (await owner.ok(`mentions|${id}`))[0] === '0';
+      };
+      if (replica.id === 3) await until('the person on call gets a link', isLinked);
+      else assert.equal(await isLinked(), false);
       if (replica.id === 1) for (const line of [`end|${room}`, 'delete']) await owner.ok(line);
       if (replica.id === 2) await checkStatesAgree(team);
     }
@@ -336,8 +344,11 @@ describe('the previous release', { concurrency: 2 }, () => {
     await owner.send(room, '@echo goodbye');
     for (const client of [terminal, irc]) await client.shows(/nobody.*you said: @echo goodbye/s);
 
-    for (const line of [`star|${room}`, `later|${question}|1s`]) await watcher.ok(line);
-    await terminal.shows(/@pager.*Reminder: /);
+    await owner.ok('join|#help');
+    await owner.send('#help', '@oncall-db is the queue full?');
+    await terminal.shows(/@pager.*zoe mentioned you as @oncall-db in #help/);
+    (await team.open('create|oncall')).close();
+    await terminal.ask('@oncall help\r', /oncall is not in #zoe/);
     assert.doesNotMatch(irc.everything(), /you said: nobody/);
     assert.doesNotMatch(terminal.everything(), /\w\|[#\w]+\|/, 'the terminal shows a line that it does not understand');
   });

@@ -207,6 +207,8 @@ pub enum DataLine<'a> {
     Company { name: &'a str, state: &'a str, issuer: &'a str, company_name: &'a str },
     /// For `mentions`: a name that has alerted no one.
     Unmatched { name: &'a str, has_account: bool },
+    /// For `mentions`: a name that has mentioned the account of that name, and not the person on call in `room`.
+    Shadowed { name: &'a str, room: &'a str },
     /// For `mentions`: a room that a text mentions, and the number of further people whom that reaches.
     Reaches { room: &'a str, people: u64 },
     /// For `integration`: a key, which posts as `name`.
@@ -306,6 +308,7 @@ lines! { DataLine {
     "traits" Traits { name, words: Spaces },
     "company" Company { name, state, issuer, company_name },
     "unmatched" Unmatched { name, has_account: Outside },
+    "shadowed" Shadowed { name, room },
     "reaches" Reaches { room, people },
     "integration" Integration { id, purpose, name, creator, created, used: OrDash },
     "reading" Reading { id, first, message: OrEmpty, recovered: OrDash },
@@ -523,6 +526,7 @@ mod tests {
             ),
             ("traits|jira|bot", DataLine::Traits { name: "jira", words: vec!["bot"] }),
             ("reaches|#ops|12", DataLine::Reaches { room: "#ops", people: 12 }),
+            ("shadowed|oncall|#ops", DataLine::Shadowed { name: "oncall", room: "#ops" }),
             ("unmatched|bob|outside", DataLine::Unmatched { name: "bob", has_account: true }),
             ("unmatched|bob|unknown", DataLine::Unmatched { name: "bob", has_account: false }),
             (

@@ -4,8 +4,8 @@
 //! `|tell|<account>`, which takes that message out of the state and sends it. The entry names nothing else, so no leader can send one
 //! twice, and a new leader finds all that are left.
 //!
-//! The person has asked for each of these messages, so a full mailbox does not refuse them. A suspended account loses them, as it does any
-//! other direct message.
+//! Nobody could be told that one was refused, so a full mailbox takes them too. A suspended account loses them, as it does any other direct
+//! message.
 
 use crate::requests::later;
 use crate::requests::rooms::abandoned::account_exists;

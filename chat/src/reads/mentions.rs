@@ -4,7 +4,8 @@ use crate::limits::ON_CALL_MENTIONS_MAX;
 use crate::requests::rooms::membership::room_and_membership;
 use crate::requests::visible::{VisibleMessage, visible_message};
 use crate::rules::context::OrRefused;
-use crate::rules::mentions::{Meaning, MemberSearch, mentions_teams, resolve};
+use crate::rules::mentions::{Meaning, MemberSearch, mentions_teams, resolve, resolve_team};
+use crate::types::mention::teams::{is_on_call_name, team_names};
 use crate::types::name::ALL;
 use crate::{AccountId, Fact, Mentions, MessageExtras, MessageId, Name, Principal, Storage};
 
@@ -15,6 +16,24 @@ pub struct UnmatchedMention {
     pub name: Name,
     /// Whether it means somebody outside of the chat.
     pub has_account: bool,
+}
+
+/// An `@` name that would have meant a person on call, had not an account kept it for itself.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShadowedMention {
+    /// The name, which is that of the account.
+    pub name: Name,
+    /// The room whose person on call it has not mentioned.
+    pub room: Name,
+}
+
+/// The `@` names in a message that may not have reached whom its writer meant, in the order of the text.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MentionWarnings {
+    /// Those that match no one in its chat.
+    pub unmatched: Vec<UnmatchedMention>,
+    /// Those that an account has kept from a person on call.
+    pub shadowed: Vec<ShadowedMention>,
 }
 
 /// Returns the names that mean a person on call in a new message to the chat `to`, each with its room.
@@ -55,13 +74,9 @@ pub(super) fn reach<S: Storage>(
     Ok(rooms)
 }
 
-/// Finds the mentions that reach no one. It goes by membership, not by the stored mentions, which would reveal who blocks the sender.
-/// Teams are looked up with the rights of `account`, which asks.
-pub(super) fn unmatched<S: Storage>(
-    storage: &S,
-    account: AccountId,
-    id: MessageId,
-) -> OrRefused<Vec<UnmatchedMention>, S> {
+/// Finds the mentions that reach no one, or an account in place of a person on call. It goes by membership, not by the stored mentions,
+/// which would reveal who blocks the sender. Teams are looked up with the rights of `account`, which asks.
+pub(super) fn warnings<S: Storage>(storage: &S, account: AccountId, id: MessageId) -> OrRefused<MentionWarnings, S> {
     let VisibleMessage { message, from, to } = &visible_message(storage, account, id)?;
     let room = message.to.is_room().then_some(*to);
     let facts = storage.facts(id)?;
@@ -72,9 +87,19 @@ pub(super) fn unmatched<S: Storage>(
     let outside = |name: &Name| UnmatchedMention { name: name.clone(), has_account: true };
     let unknown = |name: &Name| UnmatchedMention { name: name.clone(), has_account: false };
     let mut search = MemberSearch::new(*from, *to);
-    let mut found = Vec::new();
+    let mut found = MentionWarnings::default();
     for names in Mentions::of(message.text.as_str()).iter() {
-        let mention = match resolve(storage, names, room, with_teams.then_some(account))? {
+        let meaning = resolve(storage, names, room, with_teams.then_some(account))?;
+        if with_teams
+            && let Some(Meaning::Account(keeper)) = meaning
+            && let Some(shadowed) = find_shadowed(storage, names, keeper, room, account)?
+            // The account may be newer than the message.
+            && stored_person(facts.non_reactions(), &shadowed.name).is_none()
+            && !found.shadowed.contains(&shadowed)
+        {
+            found.shadowed.push(shadowed);
+        }
+        let mention = match meaning {
             Some(Meaning::Account(id)) if can_read(id)? => None,
             Some(Meaning::Account(id)) => storage.name_of(id)?.as_ref().map(outside),
             Some(Meaning::Members(name, team)) => {
@@ -91,11 +116,30 @@ pub(super) fn unmatched<S: Storage>(
             None if names.iter().any(|name| name.as_str() == ALL) => None,
             None => Mentions::likeliest(names).map(unknown),
         };
-        if let Some(mention) = mention.filter(|mention| !found.contains(mention)) {
-            found.push(mention);
+        if let Some(mention) = mention.filter(|mention| !found.unmatched.contains(mention)) {
+            found.unmatched.push(mention);
         }
     }
     Ok(found)
+}
+
+/// Returns what the account `keeper` has kept from a person on call, given the candidate `names` of the mention that means it.
+fn find_shadowed<S: Storage>(
+    storage: &S,
+    names: &[Name],
+    keeper: AccountId,
+    room: Option<AccountId>,
+    viewer: AccountId,
+) -> Result<Option<ShadowedMention>, S::Error> {
+    for name in team_names(names).filter(|name| is_on_call_name(name)) {
+        if storage.account_id(name)? == Some(keeper)
+            && let Some(Meaning::OnCall(_, team)) = resolve_team(storage, name, room, viewer)?
+            && storage.duty(team)?.on_call != Some(keeper)
+        {
+            return Ok(storage.name_of(team)?.map(|room| ShadowedMention { name: name.clone(), room }));
+        }
+    }
+    Ok(None)
 }
 
 /// Returns the person of the [`Fact::OnCall`] with this name, if the message has such a fact.

@@ -104,9 +104,9 @@ reads! {
     /// Finds the account or the room to which a reply to the message `id` goes.
     FindPartner { account: AccountId, id: MessageId, key: Option<Key> } -> Name,
         "reply" => metadata::partner(storage, *account, *id, key.as_ref())?;
-    /// Finds the `@` names in a message that match no one in its chat, in the order of the text.
-    ListUnmatched { account: AccountId, id: MessageId } -> Vec<UnmatchedMention>,
-        "mentions" => mentions::unmatched(storage, *account, *id)?;
+    /// Finds the `@` names in a message that match no one in its chat, or that an account has kept from a person on call.
+    CheckMentions { account: AccountId, id: MessageId } -> MentionWarnings,
+        "mentions" => mentions::warnings(storage, *account, *id)?;
     /// Finds the rooms that a new message would mention, each with the number of further people whom it would reach.
     CountReach { writer: Principal, room: Name, mentions: Mentions } -> Vec<(Name, u64)>,
         "mentions" => mentions::reach(storage, writer, room, mentions)?;

@@ -45,7 +45,7 @@ pub(super) const MENTIONS: Op = Op {
     help: "mentions|id: the @names in the message that match no one in its chat; mentions|#room|text: how many \
            people the text would reach there through the rooms that it mentions",
     examples: &["mentions|7", "mentions|#ops|@dev"],
-    reply: ReplyShape::Pages(&["unmatched", "reaches"]),
+    reply: ReplyShape::Pages(&["unmatched", "shadowed", "reaches"]),
     read: |args| match split_field(args) {
         Some((room, text)) if room.starts_with('#') => {
             Ok(Request::MentionReach { room: Name::fold_room(room)?, text: Text::new(required(text, "text")?)? })

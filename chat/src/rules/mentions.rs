@@ -85,7 +85,8 @@ fn is_active_person<S: Storage>(storage: &S, name: &Name, id: AccountId) -> Resu
         || storage.activity_record(id, ActivityRecord::Login)?.is_some())
 }
 
-fn resolve_team<'a, S: Storage>(
+/// Returns the team that `name` means if no account has it.
+pub(crate) fn resolve_team<'a, S: Storage>(
     storage: &S,
     name: &'a Name,
     room: Option<AccountId>,

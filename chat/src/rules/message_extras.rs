@@ -2,6 +2,7 @@
 
 use super::context::{OrRefused, Refused, catch_refusal};
 use super::mentions::{Meaning, MemberSearch, mentions_teams, resolve};
+use super::on_call_links::is_reached_by_link;
 use crate::limits::TEAM_REACH_MAX;
 use crate::requests::choices::has_blocked;
 use crate::requests::visible::replied_message;
@@ -129,7 +130,8 @@ impl MessageExtras {
         }
         // A block does not hide the name, because that would reveal the block.
         for OnCallMention { name, account, .. } in on_call {
-            let person = if can_read(*account)? { storage.name_of(*account)? } else { None };
+            let is_reached = can_read(*account)? || is_reached_by_link(storage, me.id, to, *account)?;
+            let person = if is_reached { storage.name_of(*account)? } else { None };
             facts.push(Fact::OnCall { name: name.clone(), person });
         }
         Ok(facts)

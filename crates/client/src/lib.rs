@@ -90,7 +90,7 @@ use link::{ClientCall, Link};
 pub use oncall::{Incident, Triggered};
 pub use options::{ClientOptions, ConnectError, Fetch, Remember, RequestError};
 pub use page_results::{AckExpiry, IncidentDetails, PageOutcome, PageResult};
-pub use people::{PasswordReset, Profile, UnmatchedMention};
+pub use people::{PasswordReset, Profile, ShadowedMention, UnmatchedMention};
 use queued::QueueReader;
 pub use resolver::{Detour, Resolver};
 use session::KeptData;

@@ -1,6 +1,8 @@
 //! Display names, quiet hours, pins and links: parsers for the replies to their requests, and a shorthand for `redeem`.
 
-use chat::{DataLine, ErrCode, Millis, OkLine, Person, Refusal};
+use std::fmt;
+
+use chat::{DataLine, ErrCode, Millis, ON_CALL, ON_CALL_PREFIX, OkLine, Person, Refusal};
 
 use crate::{Client, FinalLine, Reply, RequestError};
 
@@ -40,6 +42,28 @@ pub struct UnmatchedMention {
     pub is_outside: bool,
 }
 
+/// An `@name` that has mentioned the account of that name, and not a person on call, from the reply to `mentions`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ShadowedMention {
+    /// The name, without its `@`.
+    pub name: String,
+    /// The room whose person on call it would have meant.
+    pub room: String,
+}
+
+impl fmt::Display for ShadowedMention {
+    /// Prints a warning for the writer.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { name, room } = self;
+        write!(f, "@{name} means the account of that name, and not the person on call in {room}")?;
+        if name == ON_CALL {
+            write!(f, "; @{ON_CALL_PREFIX}{} mentions them", room.trim_start_matches('#'))?;
+        }
+        Ok(())
+    }
+}
+
 impl Reply {
     /// Returns the accounts in the reply to `people` or `whois`. Display names are not unique, so always show the account name too.
     pub fn people(&self) -> impl Iterator<Item = Person> {
@@ -63,7 +87,15 @@ impl Reply {
         Some(profile)
     }
 
-    /// Returns the names in the reply to `mentions`.
+    /// Returns the names in the reply to `mentions` that an account has kept from a person on call.
+    pub fn shadowed_mentions(&self) -> impl Iterator<Item = ShadowedMention> {
+        self.data_lines().filter_map(|line| {
+            let DataLine::Shadowed { name, room } = line else { return None };
+            Some(ShadowedMention { name: name.to_owned(), room: room.to_owned() })
+        })
+    }
+
+    /// Returns the names in the reply to `mentions` that have alerted no one.
     pub fn unmatched_mentions(&self) -> impl Iterator<Item = UnmatchedMention> {
         self.data_lines().filter_map(|line| {
             let DataLine::Unmatched { name, has_account } = line else { return None };

@@ -16,6 +16,7 @@ const join = (/** @type {string} */ name, /** @type {string[]} */ ...rooms) => [
 await lines(1, ...join('bob', '#help', '#ops', '#backend'), ...join('cyd', '#db'), 'set|#db|rotation|cyd', ...join('ann', '#help', '#ops'));
 await lines(1, ...engineers.flatMap((name) => join(name, '#help', '#backend')));
 await lines(1, `login|bob|${PASSWORD}`, 'set|#ops|rotation|bob,ann');
+await lines(1, `login|ann|${PASSWORD}`, 'join|#hr', 'set|#hr|access|closed');
 
 /** @param {string} name */
 async function enter(name) {
@@ -53,9 +54,24 @@ test('the list offers both kinds of teams, and writer and readers see who was on
 
 test('the writer is told of a team that cannot read the message', async () => {
   const ann = await enter('ann');
+  await open(ann, '#hr');
   await say(ann, '@oncall @oncall-db @db hello');
-  const warning = ann.getByText(/nobody is on call in .?#help.*The person on call in .?#db.*Nobody else from .?#db/);
+  const warning = ann.getByText(/nobody is on call in .?#hr.*The person on call in .?#db.*Nobody else from .?#db/);
   await warning.waitFor();
+});
+
+test('the person on call gets the link to a public room that they have not joined, and sees the question', async () => {
+  const ann = await enter('ann');
+  await say(ann, '@oncall-db is the replica slow?');
+  await awaitHighlights(ann, ['@oncall-db (cyd)']);
+  const cyd = await visit(1);
+  await sign(cyd, 'Sign in', 'cyd');
+  await cyd.locator('#lists button[value="@pager"]').click();
+  await cyd
+    .getByRole('log')
+    .getByText(/ann mentioned you as/)
+    .waitFor();
+  await cyd.getByRole('log').getByText('is the replica slow?').waitFor();
 });
 
 test('a message for more than ten people is sent only after a question', async () => {
@@ -84,4 +100,13 @@ test('a caption mentions the person on call', async () => {
   await say(ann, '@oncall-ops see this');
   await ann.locator('#log .line:not(.sending)').getByText('see this').waitFor();
   await awaitHighlights(ann, ['@oncall-ops (bob)']);
+});
+
+test('the writer is told when an account has kept the mention for itself', async () => {
+  await lines(1, ...join('oncall'));
+  const ann = await enter('ann');
+  await open(ann, '#ops');
+  await say(ann, '@oncall help');
+  const warning = ann.getByText(/means the account of that name, and not the person on call in .?#ops.*write .?@oncall-ops/);
+  assert.doesNotMatch(await warning.innerText(), /cannot read/);
 });

@@ -33,6 +33,7 @@ impl ApplyContext<'_> {
         let mut facts = context.facts_for(storage, me, room.id, &addressees)?;
         self.add_reply(storage, me, &room, context, &addressees, &mut facts)?;
         chat_changes::after_on_call_mention(storage, MessageId(self.index), me.id, &room, &context.on_call)?;
+        self.send_on_call_links(storage, me, &room, &context.on_call)?;
         self.store_room_message(storage, me, room, text, facts)?;
         Ok(Outcome::Sent { id: MessageId(self.index), online: true, time: self.time })
     }

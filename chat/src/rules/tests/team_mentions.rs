@@ -1,5 +1,8 @@
 //! The mentions of rooms and of people on call, and the questions that a handoff links.
 
+mod links;
+mod shadowed;
+
 use super::script::{OPS, play, resume};
 use super::*;
 use crate::limits::{ON_CALL_MENTIONS_MAX, QUESTIONS_MAX, TEAM_MEMBERS_EXAMINED_MAX, TEAM_REACH_MAX, THREAD_WALK_MAX};
@@ -61,12 +64,12 @@ impl World {
     }
 
     fn unmatched(&self, asker: &str, id: u64) -> String {
-        let query = reads::ListUnmatched { account: self.principal(asker).id, id: MessageId(id) };
+        let query = reads::CheckMentions { account: self.principal(asker).id, id: MessageId(id) };
         let found = self.state.read(query).expect("it is visible");
         let describe = |one: &crate::UnmatchedMention| {
             format!("{} {}", one.name, if one.has_account { "outside" } else { "unknown" })
         };
-        Vec::from_iter(found.iter().map(describe)).join(", ")
+        Vec::from_iter(found.unmatched.iter().map(describe)).join(", ")
     }
 
     fn reach(&self, writer: &str, room: &str, text: &str) -> Result<Vec<(String, u64)>, ErrCode> {
@@ -153,7 +156,7 @@ fn a_caller_can_mention_the_person_on_call_but_not_the_members() {
 
 #[test]
 fn readers_see_who_was_on_call_only_if_that_person_can_read_the_message() {
-    let mut world = company("ann join|#sales");
+    let mut world = company("ann join|#sales, ann set|#sales|access|closed");
     let id = world.write("bob", "#ops", None, "@oncall: help");
     let name = format!("oncall_mention {id}|oncall|cyd");
     assert_eq!(world.events_for("cyd", id), [format!("mentioned {id}"), name.clone()]);
@@ -316,7 +319,7 @@ fn a_message_asks_for_few_people_on_call_and_for_each_once() {
 
 #[test]
 fn each_person_on_call_is_matched_by_their_own_name() {
-    let mut world = company("ann join|#sales, bob join|#sales");
+    let mut world = company("ann join|#sales, bob join|#sales, ann set|#sales|access|closed");
     let text = Text::from_stored("@oncall-ops @oncall-hq");
     let on_call = [("oncall-ops", OPS, CYD), ("oncall-hq", ALL_HANDS, BOB)]
         .map(|(name, room, account)| OnCallMention { name: Name::from_stored(name), room, account });

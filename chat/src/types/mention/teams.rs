@@ -51,8 +51,7 @@ impl OnCallMention {
 impl Mentions {
     /// Whether one of the mentions means a person on call, unless an account has its name.
     pub fn may_mean_on_call(&self) -> bool {
-        let is_on_call = |name: &Name| name.as_str() == ON_CALL || name.as_str().starts_with(ON_CALL_PREFIX);
-        self.iter().flat_map(team_names).any(is_on_call)
+        self.iter().flat_map(team_names).any(is_on_call_name)
     }
 
     /// Whether one of the mentions could mean a team, given the names that are known to be those of people.
@@ -60,6 +59,11 @@ impl Mentions {
         self.iter()
             .any(|names| team_names(names).next().is_some() && !names.iter().any(|name| is_person(name.as_str())))
     }
+}
+
+/// Returns whether a name has the form of `oncall` or `oncall-ops`.
+pub(crate) fn is_on_call_name(name: &Name) -> bool {
+    name.as_str() == ON_CALL || name.as_str().starts_with(ON_CALL_PREFIX)
 }
 
 /// Returns those candidates of one mention that can mean a team, the longest first. A name before a slash, as in `@types/node`, cannot.

@@ -1,7 +1,7 @@
 //! Handles messages, reactions and erasures from the client. An echo follows the `ok`, so it means that the change is stored.
 
 use chat::limits::MESSAGE_ID_MAX;
-use chat::{ErrCode, MessageId, Name, OkLine, Refusal};
+use chat::{ErrCode, Mentions, MessageId, Name, OkLine, Refusal};
 use plainsong_client::{FinalLine, Message};
 
 use super::paging::{Anchor, PageDirection};
@@ -129,6 +129,7 @@ impl Dialog {
         let is_mention =
             addressee(text).zip(joined).is_some_and(|(name, joined)| joined.members.contains(name.as_str()));
         let text = format!("{}{text}", if is_mention { "@" } else { "" });
+        let may_mean_on_call = !is_notice && Mentions::of(&text).may_mean_on_call();
         let mut metadata = MessageMetadata::default();
         let mut replied = None;
         if let Some(msgid) = original
@@ -160,7 +161,18 @@ impl Dialog {
         }
         // The bookmark stays, because older messages of other chats may not have been sent yet. The read mark covers this line.
         self.record_interaction(to, id);
+        if may_mean_on_call {
+            self.warn_about_shadowed_mentions(id).await;
+        }
         Ok(())
+    }
+
+    /// The message is stored, so a failure of this read must not look like its refusal.
+    async fn warn_about_shadowed_mentions(&mut self, id: MessageId) {
+        let Ok(reply) = self.ask(format!("mentions|{id}")).await else { return };
+        for mention in reply.shadowed_mentions() {
+            self.out.line(Author::at("", self.date()), &["NOTICE", &self.me], Some(&mention.to_string()));
+        }
     }
 
     /// Handles the tags of a `TAGMSG`: typing, and reactions to the message `original`. All other tags are ignored.

@@ -126,6 +126,28 @@ fn a_client_without_echo_sees_its_own_edits_in_a_room_but_not_its_own_reactions(
 }
 
 #[test]
+fn a_writer_is_told_that_an_account_has_kept_the_mention_of_the_person_on_call() {
+    let warning =
+        "@oncall means the account of that name, and not the person on call in #ops; @oncall-ops mentions them";
+    for (reply, lines) in [
+        ("shadowed|oncall|#ops\nok|mentions|1", vec![format!(":chat.irc NOTICE alice :{warning}")]),
+        ("err|NO_SUCH_MESSAGE|it is erased", vec![]),
+    ] {
+        let mut rig = Rig::alice("batch");
+        rig.send("PRIVMSG #ops :@oncall help");
+        rig.answers("send|#ops|@oncall help", "ok|sent|#ops|11|TIME");
+        rig.answers("mentions|11", reply);
+        assert_eq!(rig.lines(), lines);
+    }
+    let mut rig = Rig::alice("batch");
+    rig.send("NOTICE #ops :@oncall help");
+    rig.answers("send|#ops|/notice @oncall help", "ok|sent|#ops|12|TIME");
+    // A `NOTICE` gets no answer, so the next request only moves the read mark.
+    rig.send("PRIVMSG #ops :next");
+    rig.answers("read|#ops|12", "ok|read|#ops|12");
+}
+
+#[test]
 fn tags_do_not_count_towards_the_length_of_a_line_and_a_label_comes_back_escaped() {
     let label = format!(r"a\\b\sc\:{}", "x".repeat(100));
     let text = "y".repeat(480);

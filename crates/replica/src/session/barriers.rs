@@ -125,7 +125,7 @@ impl SessionCore {
             Request::Whois(names) => self.start(|ctx| people::whois(ctx, names)),
             Request::Profile => self.start(|ctx| people::profile(ctx, account)),
             Request::Pins(room) => self.start(|ctx| history::pins(ctx, account, room)),
-            Request::Mentions(id) => self.start(|ctx| mentions::unmatched(ctx, account, id)),
+            Request::Mentions(id) => self.start(|ctx| mentions::check(ctx, account, id)),
             Request::MentionReach { room, text } => self.start(|ctx| mentions::reach(ctx, me, room, text)),
             Request::Groups => self.start(|ctx| people::groups(ctx, account)),
             Request::Traits(names) => self.start(|ctx| people::traits(ctx, account, names)),

@@ -58,7 +58,7 @@ pub use notifications::Notified;
 pub use operator::OPERATOR;
 pub use paging::OVERFLOW;
 use paging::{Applying, LEADER_ENTRIES};
-use plainsong_consensus::{Body, Entry, Index, Mode};
+use plainsong_consensus::{Body, Entry, Format, Index, Mode};
 use profiles::Profile;
 pub use reads::Searcher;
 pub use replies::Asker;
@@ -323,6 +323,7 @@ impl Model {
         }
         let view = if self.has_views { entry.term.0 } else { 0 };
         self.ids.push((view << INDEX_BITS) + entry.index.0);
+        self.questions.has_links |= entry.body.allows().is_some_and(|format| format >= Format(21));
         self.times.push(entry.time);
         let result = match &entry.body {
             Body::Noop | Body::Founding(_) | Body::Membership(_) | Body::Allow(_) => EntryResult::Nothing,

@@ -1,8 +1,8 @@
 // @ts-check
-// Warns the writer of a message about `@names` that notify no one. Pure.
+// Warns the writer of a message about `@names` that notify no one, or an account in place of a person on call. Pure.
 
 import { inside } from '../connection/wire.js';
-import { isOnCallName, isPerson, knowsRoom, mayMentionOnCall, roomOnCall } from './team-mentions.js';
+import { ON_CALL, ON_CALL_PREFIX, isOnCallName, isPerson, knowsRoom, mayMentionOnCall, roomOnCall } from './team-mentions.js';
 import { findMentions } from './text/mentions.js';
 
 /** A warning lists at most this many names of each kind. */
@@ -28,16 +28,24 @@ function describeTeam(talk, [, name, kind], chat) {
   return knowsRoom(talk, room) ? `Nobody else from ${inside(room)} is in this chat, so they cannot read this.` : '';
 }
 
+/** Says that an account has kept the name of a person on call for itself. @param {string[]} line */
+function describeShadowed([, name, room]) {
+  const remedy = name === ON_CALL ? ` To mention them, write ${inside(`@${ON_CALL_PREFIX}${room.slice(1)}`)}.` : '';
+  return `Sent, but ${inside(`@${name}`)} means the account of that name, and not the person on call in ${inside(room)}.${remedy}`;
+}
+
 /** Asks which names in a message that was just sent match no one in its chat, and tells the writer. @param {Store} talk @param {Line} line */
 export function warnAboutMentions(talk, { id, to, text }) {
   if (!findMentions(text).length) return;
   // The writer's connection has not got the event that says who was on call.
   if (mayMentionOnCall(text)) talk.ask(['thread', id, id + 1, 1]);
   talk.ask(['mentions', id], ({ data }) => {
-    const teams = data.map((line) => describeTeam(talk, line, to));
-    const others = data.filter((_, at) => !teams[at]);
+    const shadowed = data.filter(([word]) => word === 'shadowed');
+    const unmatched = data.filter(([word, name]) => word === 'unmatched' && !shadowed.some((line) => line[1] === name));
+    const teams = unmatched.map((line) => describeTeam(talk, line, to));
+    const others = unmatched.filter((_, at) => !teams[at]);
     const [unknown, outside] = ['unknown', 'outside'].map((kind) => others.filter((line) => line[2] === kind).map(([, name]) => name));
-    const warnings = teams.filter(Boolean).slice(0, NAMES_MAX);
+    const warnings = [...shadowed.map(describeShadowed), ...teams.filter(Boolean)].slice(0, NAMES_MAX);
     if (unknown.length)
       warnings.push(`Sent, but ${listNames(unknown.map((name) => `@${name}`))} ${unknown.length > 1 ? 'match' : 'matches'} no one.`);
     if (outside.length) warnings.push(describeOutsiders(outside, to));

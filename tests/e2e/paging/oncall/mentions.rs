@@ -1,6 +1,9 @@
 //! `@oncall` and `@ROOM`, as the connections of a team see them.
 
+use drill::wait_until;
+
 use super::team::{Team, assert_lines, field};
+use crate::support::harness::PATIENCE;
 
 /// Each message follows its change on the same connection without a pause, so it comes before the leader's announcement.
 #[test]
@@ -51,4 +54,29 @@ fn a_room_and_its_person_on_call_are_mentioned_from_another_room() {
         sent,
         "a repeat is the same request in another shift"
     );
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_person_on_call_gets_one_link_to_a_public_room_and_can_read_the_message_without_joining() {
+    let mut team = Team::new(&["rotation|bob,carol"]);
+    let ops = team.real_name("ops");
+    team.by("dave").expect("join|#dev", "ok|join|#dev|*");
+    let question = format!("@k|send|#dev|@oncall-{ops} help");
+    let sent = team.by("dave").expect(&question, "@k|ok|sent|#dev|*");
+    assert_eq!(team.by("dave").expect(&question, "@k|ok|sent|#dev|*"), sent);
+    let id = field(&sent, 4);
+    let next = team.by("dave").expect(&format!("send|#dev|@oncall-{ops} please"), "ok|sent|#dev|*");
+    assert_lines(&team.by("dave").request(&format!("mentions|{id}")), &["ok|mentions|0"]);
+
+    let list_links = || {
+        let lines = team.by("bob").request("history|@pager");
+        let links =
+            Vec::from_iter(lines.iter().filter(|line| line.starts_with("past|")).map(|line| field(line, 5).to_owned()));
+        (links.len() >= 2).then_some(links)
+    };
+    let links = wait_until("bob has both links", PATIENCE, list_links).expect("the leader sends them");
+    assert_eq!(links, [id, field(&next, 3)].map(|id| format!("dave mentioned you as @oncall-ops in #dev: /#dev/{id}")));
+    let thread = team.by("bob").request(&format!("thread|{id}"));
+    assert!(thread.iter().any(|line| line.ends_with("|@oncall-ops help")), "{thread:?}");
 }

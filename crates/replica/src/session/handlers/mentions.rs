@@ -4,22 +4,25 @@
 //! more. So such a message is a barrier that first reads the schedules, as `oncall` does, and its entry names the people.
 
 use chat::{
-    AccountId, Command, DataLine, Mentions, MessageId, Name, OkLine, OnCallMention, Outcome, Principal, Reply, Text,
-    reads,
+    AccountId, Command, DataLine, MentionWarnings, Mentions, MessageId, Name, OkLine, OnCallMention, Outcome,
+    Principal, Reply, Text, reads,
 };
 
 use super::context::{HandlerContext, HandlerResult};
 use super::operations::unexpected_answer;
 use crate::paging::rotation::Rotation;
 
-/// Handles `mentions|id`: lists the `@` names in a message that match no one in its chat.
-pub async fn unmatched(ctx: HandlerContext, account: AccountId, id: MessageId) -> HandlerResult {
+/// Handles `mentions|id`: lists the `@` names in a message that may not have reached whom its writer meant.
+pub async fn check(ctx: HandlerContext, account: AccountId, id: MessageId) -> HandlerResult {
     ctx.needs_login();
-    let unmatched = ctx.read(reads::ListUnmatched { account, id }).await?;
+    let MentionWarnings { unmatched, shadowed } = ctx.read(reads::CheckMentions { account, id }).await?;
     for mention in &unmatched {
         ctx.print_data(&DataLine::Unmatched { name: mention.name.as_str(), has_account: mention.has_account });
     }
-    Ok(ctx.done(OkLine::Mentions { count: unmatched.len() as u64 }))
+    for mention in &shadowed {
+        ctx.print_data(&DataLine::Shadowed { name: mention.name.as_str(), room: mention.room.as_str() });
+    }
+    Ok(ctx.done(OkLine::Mentions { count: (unmatched.len() + shadowed.len()) as u64 }))
 }
 
 /// Handles `mentions|#room|text`: lists how many people a message would reach through the rooms that it mentions.

@@ -1,6 +1,6 @@
 //! The messages that mention a person on call, and the line in which a handoff links the unanswered ones.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Index, Model, number};
 
@@ -8,6 +8,8 @@ const LINKED_MAX: usize = 10;
 
 #[derive(Default)]
 pub struct Questions {
+    /// Whether the log has allowed the format in which `@pager` sends links to people on call.
+    pub has_links: bool,
     /// By message and name: whether the person on call could read the message.
     pub was_read: BTreeMap<(u64, String), bool>,
     /// By room: each message with the person whom it has asked.
@@ -17,10 +19,23 @@ pub struct Questions {
 impl Model {
     /// Records the people on call that the entry of a stored message names, as `name>room>account` with spaces between them.
     pub(super) fn record_on_call(&mut self, id: u64, from: u64, people: &str) {
+        let mut linked = BTreeSet::new();
         for person in people.split(' ') {
             let [name, room, account] = person.split('>').collect::<Vec<_>>()[..] else { panic!("{person}") };
             let (room, account) = (number(room), number(account));
-            self.questions.was_read.insert((id, name.to_owned()), account == from || self.is_visible_to(account, id));
+            let is_reader = account == from || self.is_visible_to(account, id);
+            let public_room =
+                self.rooms.message(id).map(|message| message.room).filter(|chat| self.rooms.is_open(*chat, id));
+            let link_to = public_room.filter(|_| self.questions.has_links && !is_reader && !self.is_deleted(account));
+            self.questions.was_read.insert((id, name.to_owned()), is_reader || link_to.is_some());
+            if let Some(chat) = link_to
+                && linked.insert(account)
+                && !self.accounts[&account].profile.now().blocked.contains(&from)
+            {
+                let (writer, chat) = (self.name_of(from), self.rooms.name(chat));
+                self.tell_person(account, format!("{writer} mentioned you as @{name} in {chat}: /{chat}/{id}"));
+                self.tally("on_call_links");
+            }
             if account != from && self.may_link(room, id, id) {
                 let open = self.questions.open.entry(room).or_default();
                 open.retain(|(earlier, _)| *earlier != id);

@@ -137,6 +137,20 @@ fn a_question_is_linked_by_the_handoff_that_ends_its_shift() {
     assert_eq!(world.notices_with("questions"), [format!("Unanswered questions: /#ops/{id}.")]);
 }
 
+#[test]
+fn a_person_on_call_gets_the_link_to_a_question_in_another_room_once() {
+    let mut world = start_before(6, "2027-01-05T09:00Z");
+    world.request("set|#ops|rotation|bob");
+    world.request("join|#help");
+    let sent = world.request("send|#help|@oncall-ops is the disk full?");
+    world.replace_leader();
+    world.run_for(5 * SECOND);
+    let id = sent.split('|').nth(3).expect("an id");
+    let model = &world.checkers.model;
+    let told = Vec::from_iter(model.later.sent.values().map(|(to, text)| format!("{}: {text}", model.name_of(*to))));
+    assert_eq!(told, [format!("bob: anna mentioned you as @oncall-ops in #help: /#help/{id}")]);
+}
+
 /// A leader that is cut off proposes the handoff too, and forwards it to its successor later.
 #[test]
 #[ignore = "slow"]

@@ -159,8 +159,15 @@ impl Console {
     }
 
     fn warn_about_mentions(&mut self, chat: &str, reply: &Reply) {
+        let shadowed = Vec::from_iter(reply.shadowed_mentions());
+        for mention in &shadowed {
+            self.print_notice(&mention.to_string());
+        }
         for mention in reply.unmatched_mentions() {
             let name = &mention.name;
+            if shadowed.iter().any(|other| other.name == *name) {
+                continue;
+            }
             let is_on_call = name == ON_CALL || name.starts_with(ON_CALL_PREFIX);
             let is_team = !self.directory.is_active(name) && (is_on_call || self.names.has(&format!("#{name}")));
             let why = match (mention.is_outside, is_room(chat)) {

@@ -156,6 +156,22 @@ fn a_writer_is_warned_about_mentions_that_alerted_no_one() {
 }
 
 #[test]
+fn a_writer_is_told_that_an_account_has_kept_the_mention_of_the_person_on_call() {
+    let mut alice = TestUser::with_profile(&[]);
+    alice.enters("@bob", "5|#ops|@bob");
+    alice.is_answered(sent("#ops", true));
+    let lines = ["unmatched|oncall|outside", "shadowed|oncall|#ops", "shadowed|oncall-db|#db"];
+    let shown = alice.answers("mentions|7", &lines, "mentions|3");
+    for warning in [
+        "@oncall means the account of that name, and not the person on call in #ops; @oncall-ops mentions them\n",
+        "@oncall-db means the account of that name, and not the person on call in #db\n",
+    ] {
+        assert!(shown.contains(warning), "{shown:?}");
+    }
+    assert!(!shown.contains("alerted no one"), "{shown:?}");
+}
+
+#[test]
 fn a_message_for_more_than_ten_people_waits_for_an_answer_and_keeps_its_place() {
     let mut alice = TestUser::with_profile(&[]);
     alice.sees_event("#ops", "joined|eve|");
