@@ -39,9 +39,11 @@ build() {
   mv "$folder.new" "$folder"
 }
 
-# Tests call this script at the same time.
-mkdir -p "$(dirname "$folder")"
-exec {lock}>"$(dirname "$folder")/lock"
-flock --timeout 3600 "$lock" || fail 'another build of a release has not ended within an hour'
-if [[ ! -d $folder ]]; then build >&2; fi
+# Tests call this script at the same time. A folder appears only when it is whole, so only a build needs the lock.
+if [[ ! -d $folder ]]; then
+  mkdir -p "$(dirname "$folder")"
+  exec {lock}>"$(dirname "$folder")/lock"
+  flock --timeout 3600 "$lock" || fail 'another build of a release has not ended within an hour'
+  if [[ ! -d $folder ]]; then build >&2; fi
+fi
 echo "$folder"
