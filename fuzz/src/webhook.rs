@@ -173,33 +173,35 @@ impl Post<'_> {
         let text_bytes = text_bytes_max(self.line_bytes);
         for &purpose in hook.purposes() {
             let pages = purpose == KeyPurpose::Page;
-            let notification = match hook.read(self.body, purpose) {
+            let notifications = match hook.read(self.body, purpose) {
                 Err(refusal) if !pages => return Err(refusal),
                 read => read.expect("a page key refuses no body"),
             };
-            let change = notification.change(purpose, &room, text_bytes);
-            if let Some(change) = &change {
-                assert!(matches!(
-                    self.parse_request(&change.line(&self.key, true, None)),
-                    Request::Change(Change::Monitor(_))
-                ));
-            }
-            let line = change.map(|change| change.request).unwrap_or_default();
-            let op = line.split_once('|').map(|(op, _)| op);
-            assert_eq!(
-                op == Some("trigger"),
-                pages && matches!(notification.reading, Reading::Alert | Reading::Unreadable)
-            );
-            assert!(op != Some("resolve") || notification.reading == Reading::Recovery, "{line:?}");
-            let messages = notification.messages(purpose, text_bytes);
-            assert_eq!(
-                op.is_none() && messages.is_empty(),
-                notification.reading == Reading::Ignored,
-                "{notification:?}"
-            );
-            for (at, text) in messages.iter().enumerate() {
-                let request = self.parse_request(&message_line(&self.key, at, &room, text));
-                assert!(matches!(request, Request::Send { to, .. } if to == room));
+            for notification in notifications {
+                let change = notification.change(purpose, &room, text_bytes);
+                if let Some(change) = &change {
+                    assert!(matches!(
+                        self.parse_request(&change.line(&self.key, true, None)),
+                        Request::Change(Change::Monitor(_))
+                    ));
+                }
+                let line = change.map(|change| change.request).unwrap_or_default();
+                let op = line.split_once('|').map(|(op, _)| op);
+                assert_eq!(
+                    op == Some("trigger"),
+                    pages && matches!(notification.reading, Reading::Alert | Reading::Unreadable)
+                );
+                assert!(op != Some("resolve") || notification.reading == Reading::Recovery, "{line:?}");
+                let messages = notification.messages(purpose, text_bytes);
+                assert_eq!(
+                    op.is_none() && messages.is_empty(),
+                    notification.reading == Reading::Ignored,
+                    "{notification:?}"
+                );
+                for (at, text) in messages.iter().enumerate() {
+                    let request = self.parse_request(&message_line(&self.key, at, &room, text));
+                    assert!(matches!(request, Request::Send { to, .. } if to == room));
+                }
             }
         }
         Ok(())

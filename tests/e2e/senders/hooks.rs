@@ -2,6 +2,7 @@
 //!
 //! Holds: The copies of a hosted monitor's alert make one incident, and its newest state wins.
 
+mod lists;
 mod programs;
 
 use std::fs;

@@ -1,7 +1,7 @@
 //! Serves `POST /hooks/<sender>/<key>`. [`crate::http::hooks`] reads the requests. Their URLs contain a key, so none may be logged.
 
 use bytes::Bytes;
-use chat::{ErrCode, Key, KeyLogin, KeyPurpose, Name};
+use chat::{Arrival, ErrCode, Key, KeyLogin, KeyPurpose, Name};
 use hyper::body::Incoming;
 use hyper::header::CONTENT_LENGTH;
 use hyper::http::request::Parts;
@@ -21,6 +21,7 @@ use crate::http::posts::reply::{PostReply, RefusalCode, RefusedPost, Success};
 use crate::http::posts::sender::Sender;
 use crate::http::posts::submission::text_bytes_max;
 use crate::http::text;
+use crate::text::key_of;
 
 /// The response to a request that has no effect.
 const IGNORED: &str = "ok|ignored";
@@ -31,7 +32,7 @@ struct Delivery<'a> {
     session: PostSession,
     purpose: KeyPurpose,
     room: Name,
-    /// The idempotency key that the sender or its proxy has chosen.
+    /// The idempotency key for the next request, if the sender or its proxy has chosen one.
     own_key: Option<Key>,
 }
 
@@ -54,8 +55,8 @@ pub(super) async fn receive(
         let room = posting.routed_room(key.room);
         let own_key = own_key.map(|key| posting.scope_key(key));
         let mut delivery = Delivery { posting, session, purpose, room, own_key };
-        let notification = delivery.read(hook, &head, &mut body).await?;
-        delivery.carry_out(&notification, origin).await
+        let notifications = delivery.read(hook, &head, &mut body).await?;
+        delivery.carry_out_all(&notifications, origin).await
     };
     let result = serving.await;
     discard_body(body, &head.headers, result.as_ref().err().and_then(|refused| refused.status));
@@ -90,11 +91,11 @@ async fn log_in<'a>(
 
 impl Delivery<'_> {
     /// Receives and reads the body. With a page key, even one that is too long or incomplete pages.
-    async fn read(&self, hook: Hook, head: &Parts, body: &mut Incoming) -> Result<Notification, RefusedPost> {
+    async fn read(&self, hook: Hook, head: &Parts, body: &mut Incoming) -> Result<Vec<Notification>, RefusedPost> {
         let purpose = self.purpose;
         let reader = hook.clone();
         let refused = match self.posting.read(body, move |body| reader.read(body, purpose)).await {
-            Ok(notification) => return Ok(notification),
+            Ok(notifications) => return Ok(notifications),
             Err(refused) => refused,
         };
         let why = if refused.is_err(ErrCode::TooLong) { "it is too long" } else { "it is incomplete" };
@@ -102,19 +103,42 @@ impl Delivery<'_> {
             return Err(refused);
         }
         let length = head.headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok());
-        Ok(hook.unreadable(why, &length.map(|length| format!("({length} bytes)")).unwrap_or_default()))
+        Ok(vec![hook.unreadable(why, &length.map(|length| format!("({length} bytes)")).unwrap_or_default())])
     }
 
-    /// Makes the requests of a notification. Returns the reply to the first one, if there is any, or the first refusal.
+    /// Carries out the events of a request in their order. Returns the first reply, or the first refusal. An event that is refused for
+    /// good does not keep the later ones from counting. After any other failure, the sender repeats them all.
+    async fn carry_out_all(
+        &mut self,
+        notifications: &[Notification],
+        origin: RequestOrigin,
+    ) -> Result<Option<Success>, RefusedPost> {
+        let request_key = self.own_key.clone();
+        let (mut first_answer, mut first_refusal) = (None, None);
+        for (number, notification) in (0..).zip(notifications) {
+            if number > 0 {
+                self.own_key = request_key.as_ref().map(|key| key_of(&[&"event", &key.as_str(), &number.to_string()]));
+            }
+            match self.carry_out(notification, number, origin).await {
+                Ok(answer) => first_answer = first_answer.or(answer),
+                Err(refused) if matches!(refused.code, RefusalCode::Retry(_)) => return Err(refused),
+                Err(refused) => first_refusal = first_refusal.or(Some(refused)),
+            }
+        }
+        first_refusal.map_or(Ok(first_answer), Err)
+    }
+
+    /// Makes the requests of the event with this `number`. Returns the reply to the first one, if there is any, or the first refusal.
     async fn carry_out(
         &mut self,
         notification: &Notification,
+        number: u64,
         origin: RequestOrigin,
     ) -> Result<Option<Success>, RefusedPost> {
         let text_bytes = text_bytes_max(self.posting.config.line_bytes);
         let mut answer = None;
         if let Some(change) = notification.change(self.purpose, &self.room, text_bytes) {
-            answer = Some(self.change_incident(&change, origin).await?);
+            answer = Some(self.change_incident(&change, number, origin).await?);
         }
         if let Some((first, rest)) = notification.messages(self.purpose, text_bytes).split_first() {
             answer = answer.or(Some(self.send_messages(notification, first, rest).await?));
@@ -123,11 +147,13 @@ impl Delivery<'_> {
         Ok(answer)
     }
 
-    async fn change_incident(&mut self, change: &IncidentChange, origin: RequestOrigin) -> PostReply {
+    async fn change_incident(&mut self, change: &IncidentChange, number: u64, origin: RequestOrigin) -> PostReply {
         let Self { posting, session, own_key, .. } = self;
         let is_own_key = own_key.is_some();
         let key = own_key.take().unwrap_or_else(random_key);
         let arrival = posting.arrival(session, origin).await;
+        // The events of one request keep their order, also if it has waited through a stall.
+        let arrival = arrival.map(|arrival| Arrival { position: arrival.position + number, ..arrival });
         let line = change.line(&key, is_own_key, arrival);
         posting.submit(session, &line, true).await
     }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`senders`] | where each monitor puts an alert's id, state, time and text |
 //! | [`rules`] | how such a description is applied to a body |
+//! | [`event_lists`] | whether a body has several events, and where each has its fields |
 //! | [`repair`] | what invalid JSON was meant to be |
 //! | [`size`] | whether a body has too many values to be parsed |
 //! | [`values`] | how a JSON value is read as a text or a time |
@@ -13,6 +14,7 @@
 //! | [`unreadable`] | what is shown of a body that is not in its sender's format |
 //! | [`fields`] | which fields of an unknown body say the most |
 
+mod event_lists;
 mod fields;
 mod github;
 pub mod notification;
@@ -34,8 +36,9 @@ use super::paging::previews::refuse_preview;
 use super::paging::routing_key::RoutingKey;
 use super::posts::query::{BodyFormat, PostParameters};
 use crate::text::to_utf8;
+use event_lists::Events;
 use notification::Notification;
-use senders::{Dialect, HookSender, SENDERS};
+use senders::{CustomFields, Dialect, HookSender, SENDERS};
 
 /// A request for a hook, without its body. It does not implement `Debug`, because it contains the key.
 #[derive(Clone)]
@@ -85,16 +88,16 @@ impl Hook {
         if matches!(self.sender.dialect, Dialect::Slack) { BodyFormat::Slack } else { BodyFormat::Text }
     }
 
-    /// Reads a body that has come with a key of this purpose. With a page key, it refuses none.
-    pub fn read(&self, body: &[u8], purpose: KeyPurpose) -> Result<Notification, Refusal> {
+    /// Reads the events of a body that has come with a key of this purpose, in their order. With a page key, it refuses none.
+    pub fn read(&self, body: &[u8], purpose: KeyPurpose) -> Result<Vec<Notification>, Refusal> {
         let decoded = to_utf8(body).unwrap_or(body.into());
         // A byte in an older encoding must not cost the whole alert.
         let text = String::from_utf8_lossy(&decoded);
         let read = self.read_text(&text).or_else(|why| self.read_text(&repair::repair(&text).ok_or(why)?));
-        let mut notification = match read {
-            Ok(notification) => notification,
+        let Events { read: mut notifications, unread } = match read {
+            Ok(events) => events,
             Err(why) if purpose == KeyPurpose::Page => {
-                self.unreadable(&why, if text.trim().is_empty() { &self.query } else { &text })
+                self.unreadable(&why, if text.trim().is_empty() { &self.query } else { &text }).into()
             }
             Err(why) => {
                 return Err(Refusal::new(
@@ -103,12 +106,14 @@ impl Hook {
                 ));
             }
         };
-        if notification.alert.severity.is_none() && !notification.is_reminder {
-            let in_url =
-                PostParameters::parse(Some(&self.query)).severity.filter(|_| !self.query.contains("severity=/"));
-            notification.alert.severity = in_url.or(notification.implied_severity.take());
+        notifications.extend(unread.map(|(why, events)| self.unreadable(&why, &events)));
+        let in_url = PostParameters::parse(Some(&self.query)).severity.filter(|_| !self.query.contains("severity=/"));
+        for notification in &mut notifications {
+            if notification.alert.severity.is_none() && !notification.is_reminder {
+                notification.alert.severity = in_url.clone().or(notification.implied_severity.take());
+            }
         }
-        Ok(notification)
+        Ok(notifications)
     }
 
     /// Returns the notification that pages for a body which cannot be read or received. `why` gives the reason.
@@ -116,21 +121,22 @@ impl Hook {
         unreadable::describe(self.sender, why, body, &self.secret)
     }
 
-    fn read_text(&self, text: &str) -> Result<Notification, String> {
+    fn read_text(&self, text: &str) -> Result<Events, String> {
         if size::has_too_many_values(text) {
             return Err("it has too many values".to_owned());
         }
         let json = || serde_json::from_str::<Value>(text).map_err(|error| format!("it is not JSON ({error})"));
         let name = self.sender.name;
-        match self.sender.dialect {
+        let only = match self.sender.dialect {
             Dialect::Json(prepare, rules) => rules::apply(name, rules, &prepare(json()?)),
             Dialect::Form(rules) => rules::apply(name, rules, &values::merge_fields(&self.query, text)),
-            Dialect::Custom if values::is_form(text) => {
-                senders::read_custom(&self.query, &values::merge_fields("", text))
+            Dialect::Custom => {
+                let body = if values::is_form(text) { values::merge_fields("", text) } else { json()? };
+                return event_lists::read(&CustomFields::of_query(&self.query), &body);
             }
-            Dialect::Custom => senders::read_custom(&self.query, &json()?),
             Dialect::Slack => slack::read(text),
             Dialect::GitHub => github::read(&self.event, &self.query, text),
-        }
+        };
+        only.map(Events::from)
     }
 }

@@ -149,26 +149,51 @@ const UPTIMEROBOT: &[Rule] = &[
     UPTIMEROBOT_MONITOR,
 ];
 
+/// Where the sender `json` has the fields of an alert.
+pub struct CustomFields {
+    /// The JSON pointers of the id, the state, the time, the title, the message, the severity and the link.
+    pub places: [String; 7],
+    /// The states of a recovery, with commas between them.
+    pub resolved: String,
+}
+
+impl CustomFields {
+    /// Takes the places that the query names, and otherwise the usual ones.
+    pub fn of_query(query: &str) -> Self {
+        let parameters = BTreeMap::from_iter(form_urlencoded::parse(query.as_bytes()));
+        let place = |(parameter, usual): (&str, &str)| match parameters.get(parameter) {
+            Some(pointer) if pointer.starts_with('/') => pointer.to_string(),
+            // As at the other routes, a word is the severity itself.
+            Some(field) if parameter != "severity" => format!("/{field}"),
+            _ => usual.to_owned(),
+        };
+        let usual = [
+            ("id", "/alert_uid"),
+            ("state", "/state"),
+            ("time", "/time"),
+            ("title", "/title"),
+            ("message", "/message"),
+            ("severity", "/severity"),
+            ("link", "/link_to_upstream_details"),
+        ];
+        let resolved = parameters.get("ok").map_or("ok,resolved,recovered", |words| words).to_owned();
+        Self { places: usual.map(place), resolved }
+    }
+}
+
 /// Reads the body of the sender `json`. Its fields have the names of Grafana OnCall's formatted webhook, unless the query names others.
-pub fn read_custom(query: &str, body: &Value) -> Result<Notification, String> {
-    let parameters = BTreeMap::from_iter(form_urlencoded::parse(query.as_bytes()));
-    let place = |parameter: &str, usual: &str| match parameters.get(parameter) {
-        Some(pointer) if pointer.starts_with('/') => pointer.to_string(),
-        // As at the other routes, a word is the severity itself.
-        Some(field) if parameter != "severity" => format!("/{field}"),
-        _ => usual.to_owned(),
-    };
-    let resolved = Vec::from_iter(parameters.get("ok").map_or("ok,resolved,recovered", |words| words).split(','));
+pub fn read_custom(CustomFields { places, resolved }: &CustomFields, body: &Value) -> Result<Notification, String> {
+    let [id, state, time, title, message, severity, link] = places.each_ref().map(String::as_str);
     let alert = Rule {
-        id: &[&place("id", "/alert_uid")],
-        state: &place("state", "/state"),
+        id: &[id],
+        state,
         firing: &["alerting", "firing", "triggered", "down"],
-        resolved: &resolved,
-        times: Times::Change(&place("time", "/time")),
-        title: &[&place("title", "/title")],
-        description: &[&place("message", "/message")],
-        severity: &place("severity", "/severity"),
-        link: &place("link", "/link_to_upstream_details"),
+        resolved: &Vec::from_iter(resolved.split(',')),
+        times: Times::Change(time),
+        title: &[title],
+        description: &[message],
+        severity,
+        link,
         ..ALERT
     };
     // Apprise has a type in place of a state, and no id.

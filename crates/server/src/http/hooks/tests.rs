@@ -1,5 +1,6 @@
 //! How the bodies of each sender are read.
 
+mod lists;
 mod orders;
 
 use std::collections::BTreeSet;
@@ -55,7 +56,9 @@ fn hook(target: &str) -> Hook {
 }
 
 fn read(target: &str, body: &str) -> Notification {
-    hook(target).read(body.as_bytes(), KeyPurpose::Page).expect("a page key refuses nothing")
+    let events = hook(target).read(body.as_bytes(), KeyPurpose::Page).expect("a page key refuses nothing");
+    let [only] = events.try_into().expect("it has one event");
+    only
 }
 
 fn room() -> Name {
@@ -245,7 +248,8 @@ fn an_unreadable_body_pages_with_a_page_key_and_is_refused_with_a_post_key() {
         let mut dedups = BTreeSet::new();
         for body in [&b""[..], b"<html>", b"{}", b"[1]", b"{\"a\":\"\xff", b"\xff\xfe{", deep.as_bytes()] {
             let hook = hook(sample.sender());
-            let [op, dedup, text] = change(&hook.read(body, KeyPurpose::Page).expect("it pages")).expect("a trigger");
+            let [op, dedup, text] =
+                change(&hook.read(body, KeyPurpose::Page).expect("it pages")[0]).expect("a trigger");
             assert!(op == "trigger" && text.contains(" could not be read\n") && dedups.insert(dedup), "{text}");
             assert!(hook.read(body, KeyPurpose::Post).is_err_and(|refusal| refusal.code == ErrCode::BadRequest));
         }
