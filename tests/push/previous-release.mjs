@@ -348,7 +348,7 @@ describe('the previous release', { concurrency: 2 }, () => {
     await owner.send('#help', '@oncall-db is the queue full?');
     await terminal.shows(/@pager.*zoe mentioned you as @oncall-db in #help/);
     (await team.open('create|oncall')).close();
-    await terminal.ask('@oncall help\r', /oncall is not in #zoe/);
+    await terminal.ask('@oncall help\r', /@oncall alerted no one/);
     assert.doesNotMatch(irc.everything(), /you said: nobody/);
     assert.doesNotMatch(terminal.everything(), /\w\|[#\w]+\|/, 'the terminal shows a line that it does not understand');
   });
