@@ -62,6 +62,15 @@ test('a lost laptop is signed out, and the last phone goes only after a warning'
   await dialog().getByText('Your password is wrong.').waitFor();
   await confirm(PASSWORD, 'Sign out');
   await laptop.getByText('This device was signed out. Sign in again.').waitFor();
+  const findTopic = async () => (await terminal.lines('contact')).join().match(/contact.ntfy.*/)?.[0];
+  const topic = await findTopic();
+  await page.getByRole('dialog', { name: 'Was a device lost?' }).getByText('still gets the texts of your pages').waitFor();
+  await look('question');
+  await button(page, 'Yes, a device was lost').tap();
+  await button(page, 'Create a new topic').tap();
+  await page.getByRole('img', { name: 'QR code of your topic' }).waitFor();
+  assert.notEqual(await findTopic(), topic);
+  await button(dialog(), 'Close').tap();
   await until('the laptop is no longer listed', async () => (await rows.count()) === 2);
   assert.doesNotMatch(await laptop.evaluate(() => JSON.stringify(localStorage)), /ticket-|before/);
   await laptop.reload();

@@ -8,7 +8,9 @@ import { query } from '../oncall/requests.js';
 import { confirmLoss, showDialog } from '../../widgets/dialogs.js';
 import { button, el, put, sync } from '../../widgets/dom.js';
 import { showRequestForm, textField } from '../../widgets/forms.js';
+import { bindPassword } from '../phones/contacts.js';
 import { openPhoneGuide } from '../phones/guide.js';
+import { askAboutLostDevice } from '../phones/lost-device.js';
 import { CALENDAR, LAST_WAY_WARNING, describeUse, labelFor, listDevices, nameOf } from './devices.js';
 import { askForTicket } from './new-ticket.js';
 
@@ -16,12 +18,21 @@ import { askForTicket } from './new-ticket.js';
 
 const NOT_LISTED = 'IRC clients that log in with your password are not listed. If a lost device has your password, change it.';
 
+/** An app for pages needs no login, so it outlasts the sign-out. @param {Talk} talk @param {string} password @param {() => unknown} reload */
+async function askAboutPhones(talk, password, reload) {
+  const dialog = await askAboutLostDevice(talk, bindPassword(talk, password), {
+    onDone: () => talk.showNotice('Your phones are confirmed.'),
+    onProblem: () => talk.fail('If the device has ntfy or Pushover, it still gets your pages. Remove that phone under “Show devices”.'),
+  });
+  dialog?.addEventListener('close', reload);
+}
+
 /** @param {Talk} talk @param {Device} device @param {() => Promise<Device[] | undefined>} reload @param {boolean} hasCalendar */
 function askToRemove(talk, device, reload, hasCalendar) {
   const action = device.isPhone ? 'Remove' : 'Sign out';
   const effect = device.isPhone
     ? 'This phone will get no more pages.'
-    : 'It is disconnected at once, and gets no more messages or notifications. A monitor or bot that uses this login stops working.';
+    : 'It is disconnected at once, and gets no more messages or browser notifications. A monitor or bot that uses this login stops working.';
   const parts = [el('p', {}, effect)];
   if (device.isLast) parts.push(el('p', { className: 'caution' }, LAST_WAY_WARNING));
   const endsCalendar = el('input', { type: 'checkbox' });
@@ -43,8 +54,10 @@ function askToRemove(talk, device, reload, hasCalendar) {
       const ended = endsCalendar.checked && !problem ? await query(talk, ['device', 'remove', CALENDAR]) : undefined;
       // An attempt whose answer was lost may have removed it.
       const left = await reload();
+      const isGone = !problem || Boolean(left?.every(({ id }) => id !== device.id));
+      if (isGone && !device.isPhone) askAboutPhones(talk, password.read(), reload);
       if (ended?.isForNow) return 'The device is signed out, but your calendar link may still work. Remove it in the list.';
-      return left?.every(({ id }) => id !== device.id) ? '' : problem;
+      return isGone ? '' : problem;
     },
   );
 }

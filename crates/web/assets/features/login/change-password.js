@@ -5,6 +5,7 @@ import { isPassword } from '../../connection/wire.js';
 import { el } from '../../widgets/dom.js';
 import { showRequestForm, textField } from '../../widgets/forms.js';
 import { warnAboutOwnLinks } from '../admin/own-links.js';
+import { bindPassword } from '../phones/contacts.js';
 import { askAboutLostDevice } from '../phones/lost-device.js';
 import { PASSWORD_HINT, checkNewPassword } from './new-password.js';
 
@@ -28,7 +29,10 @@ export function askForNewPassword(talk) {
     if (problem) return problem;
     dialog.close();
     talk.showNotice(CHANGED);
-    askAboutLostDevice(talk, password, CHANGED);
+    askAboutLostDevice(talk, bindPassword(talk, password), {
+      onDone: () => talk.showNotice('Your phones are confirmed.'),
+      onProblem: () => talk.showNotice(`${CHANGED} If you have a phone with ntfy or Pushover, confirm it under “Show devices”.`),
+    });
     return '';
   });
 }

@@ -9,13 +9,22 @@ import { askForTicket } from '../devices/new-ticket.js';
 import { openAddIntegration } from '../integrations/dialog.js';
 import { describeLabel } from '../../store/people/traits.js';
 import { openPhoneGuide } from '../phones/guide.js';
+import { askAboutLostDevice } from '../phones/lost-device.js';
 import { $, all, el, put } from '../../widgets/dom.js';
 import { showRequestForm } from '../../widgets/forms.js';
 import { confirmAccount, offerAnotherAccount } from './company-account.js';
 import { askCompany } from './company-flow.js';
 import { passwordField } from './password-field.js';
 import { goToProvider, learnWaysIn, providerName } from './provider.js';
-import { PASSWORD_REFUSALS, currentPass, exchangeWithPassword, isLinked, requestWithPassword, storePass } from './with-password.js';
+import {
+  PASSWORD_REFUSALS,
+  currentPass,
+  exchangeWithPassword,
+  isLinked,
+  requestWithPass,
+  requestWithPassword,
+  storePass,
+} from './with-password.js';
 
 /** @typedef {import('./company-flow.js').Callback} Callback */
 /** @typedef {import('./company-flow.js').Purpose} Purpose */
@@ -87,9 +96,17 @@ export function setUpCompanyLogin(talk, connection, { changed, fail, showNotice,
     const password = passwordField(talk, ['signOut']);
     const note = `All your devices, this one too, get no notifications until you sign in on them again. A phone with ntfy or Pushover still rings, but gets no texts until you confirm it. If a device was stolen, first end its session at ${providerName(talk)}.`;
     showRequestForm('Sign out everywhere?', 'Sign out everywhere', [el('p', {}, note), warnAboutOwnLinks(talk), password.row], async () => {
-      const { problem } = await requestWithPassword(talk, password.read(), ['company', 'signout']);
-      if (!problem) signOut();
-      return problem;
+      const { me } = talk;
+      const pass = password.read();
+      const { problem } = await requestWithPassword(talk, pass, ['company', 'signout']);
+      if (problem) return problem;
+      signOut();
+      // The pass outlasts the sign-out. The page forgets it with the dialog.
+      askAboutLostDevice(talk, (...args) => requestWithPass(talk, me, pass, ['contact', ...args]), {
+        onDone: () => tell('Your phones are confirmed.'),
+        onProblem: () => tell('If you have a phone with ntfy or Pushover, sign in and confirm it under “Show devices”.'),
+      });
+      return '';
     });
   }
 

@@ -52,12 +52,25 @@ export async function exchangeWithPassword(talk, password, requests) {
  * Sends one such request, which must be safe to repeat.
  * @param {Talk} talk @param {string} password @param {string[]} fields @returns {Promise<Reply & { problem: string }>}
  */
-export async function requestWithPassword(talk, password, fields) {
+export const requestWithPassword = (talk, password, fields) =>
+  repeatUntilDecided(async () => (await exchangeWithPassword(talk, password, [fields]))[0]);
+
+/** Sends one such request for an account that this page has signed out of. @param {Talk} talk @param {string} name @param {string} pass @param {string[]} fields */
+export async function requestWithPass({ shell }, name, pass, fields) {
+  const send = async () => {
+    const [login, reply] = await shell.exchange([['login', name, pass], fields]);
+    return login.code ? login : reply;
+  };
+  return repeatUntilDecided(send, { WRONG_PASSWORD: 'This has waited too long. Sign in, and go on under “Show devices”.' });
+}
+
+/** @param {() => Promise<Reply>} send @param {Texts} [own] @returns {Promise<Reply & { problem: string }>} */
+async function repeatUntilDecided(send, own = {}) {
   /** @type {Reply} */
   let reply = { data: [], isForNow: true };
   for (let attempt = 0; attempt < ATTEMPTS_MAX && reply.isForNow; attempt++) {
     if (attempt) await new Promise((resolve) => setTimeout(resolve, ATTEMPT_PAUSE));
-    [reply] = await exchangeWithPassword(talk, password, [fields]);
+    reply = await send();
   }
-  return { ...reply, problem: explain(reply, PASSWORD_REFUSALS) };
+  return { ...reply, problem: explain(reply, { ...PASSWORD_REFUSALS, ...own }) };
 }

@@ -27,6 +27,13 @@ export const listContacts = async (talk) => parseContacts(await query(talk, ['co
 /** Sends `contact` after a login with the password. @param {Talk} talk @param {string} password @param {string[]} args */
 export const askWithPassword = (talk, password, ...args) => requestWithPassword(talk, password, ['contact', ...args]);
 
+/** Sends `contact` for one account, with the rights of its password. @typedef {(...args: string[]) => Promise<Reply & { problem: string }>} AskContact */
+
+/** @param {Talk} talk @param {string} password @returns {AskContact} */
+export function bindPassword(talk, password) {
+  return (...args) => askWithPassword(talk, password, ...args);
+}
+
 /** Sends a test page, never twice. Resolves with the reason if that has failed. @param {Talk} talk @param {string} method @returns {Promise<string>} */
 export function sendTestPage(talk, method) {
   return new Promise((resolve) => {

@@ -1,13 +1,14 @@
 // @ts-check
-// Confirms the phones after a new password. A lost phone must be shut out first, or it would get the texts of pages again.
+// Asks about the phones after a new password or a sign-out. A lost phone gets the texts of pages until it is shut out at its service.
 
 import { showDialog } from '../../widgets/dialogs.js';
 import { button, el } from '../../widgets/dom.js';
 import { onSubmit } from '../../widgets/forms.js';
-import { askWithPassword, parseContacts } from './contacts.js';
+import { parseContacts } from './contacts.js';
 import { drawTopic } from './topic.js';
 
 /** @typedef {import('./contacts.js').Contact} Contact */
+/** @typedef {import('./contacts.js').AskContact} AskContact */
 
 /** @type {Texts} */
 const ADDRESS_NAMES = { ntfy: 'the ntfy topic', pushover: 'the Pushover user key' };
@@ -31,8 +32,8 @@ function replaceForm(form, ...parts) {
   shown.focus();
 }
 
-/** The lost phone still subscribes to the old topic. @param {Talk} talk @param {string} password @param {() => void} onChange */
-function makeTopicRenewal(talk, password, onChange) {
+/** The lost phone still subscribes to the old topic. @param {AskContact} ask @param {() => void} onChange */
+function makeTopicRenewal(ask, onChange) {
   let isRenewed = false;
   const note = el(
     'p',
@@ -40,11 +41,11 @@ function makeTopicRenewal(talk, password, onChange) {
     'The lost phone still subscribes to your ntfy topic, so you need a new one. The old topic then gets no more pages.',
   );
   const form = makeForm([note], 'Create a new topic', async () => {
-    const { problem } = isRenewed ? { problem: '' } : await askWithPassword(talk, password, 'ntfy');
+    const { problem } = isRenewed ? { problem: '' } : await ask('ntfy');
     if (problem) return problem;
     isRenewed = true;
     onChange();
-    const topic = await drawTopic(talk, password);
+    const topic = await drawTopic(ask);
     if (typeof topic === 'string') return topic;
     replaceForm(
       form,
@@ -56,11 +57,11 @@ function makeTopicRenewal(talk, password, onChange) {
   return form;
 }
 
-/** All devices of a Pushover account share its key. @param {Talk} talk @param {string} password @param {() => void} onChange @param {[string, Contact]} phone */
-function makePushoverAdvice(talk, password, onChange, phone) {
+/** All devices of a Pushover account share its key. @param {AskContact} ask @param {() => void} onChange @param {[string, Contact]} phone */
+function makePushoverAdvice(ask, onChange, phone) {
   const note = el('p', {}, 'Remove the lost device at Pushover: sign in at pushover.net, and delete it under “Your Devices”.');
   const form = makeForm([note, drawCheck(phone)], 'I have removed it', async () => {
-    const { problem } = await askWithPassword(talk, password, 'confirm', 'pushover');
+    const { problem } = await ask('confirm', 'pushover');
     if (problem) return problem;
     onChange();
     replaceForm(form, el('p', {}, 'Pushover is confirmed.'));
@@ -71,46 +72,49 @@ function makePushoverAdvice(talk, password, onChange, phone) {
 
 /**
  * Makes the form that confirms phones or else leads to what shuts a lost one out.
- * @param {{ talk: Talk, onChange(): void, onDone(): void }} caller @param {string} password
+ * @param {{ onChange(): void, onDone(): void }} caller @param {AskContact} ask
  * @param {[string, Contact][]} phones by method @param {{ confirm: string, lost: string }} labels
  */
-export function makePhoneCheck({ talk, onChange, onDone }, password, phones, labels) {
+export function makePhoneCheck({ onChange, onDone }, ask, phones, labels) {
   async function confirm() {
     for (const [method] of phones) {
-      const { problem } = await askWithPassword(talk, password, 'confirm', method);
+      const { problem } = await ask('confirm', method);
       if (problem) return problem;
     }
     onDone();
     return '';
   }
   const makeRemedy = (/** @type {[string, Contact]} */ phone) =>
-    phone[0] === 'ntfy' ? makeTopicRenewal(talk, password, onChange) : makePushoverAdvice(talk, password, onChange, phone);
+    phone[0] === 'ntfy' ? makeTopicRenewal(ask, onChange) : makePushoverAdvice(ask, onChange, phone);
   const lost = button(labels.lost, { onclick: () => replaceForm(form, ...phones.map(makeRemedy)) });
   const form = makeForm(phones.map(drawCheck), labels.confirm, confirm, lost);
   return form;
 }
 
 /**
- * Asks whether a device was lost, if the new password has left phones unconfirmed.
- * @param {Talk} talk @param {string} password @param {string} notice what the page says about the change, which any advice must not displace
+ * Asks whether a device was lost, if the account has phones that ring. A new password leaves them unconfirmed, but signing out one device
+ * does not.
+ * @param {Talk} talk @param {AskContact} ask
+ * @param {{ onDone(): void, onProblem(): void }} caller is told when the phones are confirmed, or cannot be listed
  */
-export async function askAboutLostDevice(talk, password, notice) {
+export async function askAboutLostDevice(talk, ask, caller) {
   const { me } = talk;
-  const { contacts, problem } = parseContacts(await askWithPassword(talk, password));
-  const phones = [...contacts].filter(([, { state }]) => state === 'unconfirmed');
+  const { contacts, problem } = parseContacts(await ask());
+  const phones = [...contacts].filter(([method, { state }]) => method in ADDRESS_NAMES && state !== 'disabled');
   if (talk.me !== me) return;
-  if (problem) talk.showNotice(`${notice} If you have a phone with ntfy or Pushover, confirm it under “Show devices”.`);
+  if (problem) caller.onProblem();
   if (!phones.length) return;
-  const onChange = () => talk.schedule.refresh();
+  const onChange = () => talk.me && talk.schedule.refresh();
   function onDone() {
     dialog.close();
     onChange();
-    talk.showNotice('Your phones are confirmed.');
+    caller.onDone();
   }
-  const note = el('p', { className: 'hint' }, 'Until they are confirmed, your phones ring, but show no texts and cannot acknowledge.');
-  const check = makePhoneCheck({ talk, onChange, onDone }, password, phones, {
-    confirm: 'No, confirm my phones',
-    lost: 'Yes, a device was lost',
-  });
-  const dialog = showDialog('wide phone-guide', 'Was a device lost?', note, el('div', { className: 'phone-steps' }, check));
+  const note = phones.some(([, { state }]) => state === 'active')
+    ? 'A lost phone with ntfy or Pushover still gets the texts of your pages, and can acknowledge them, although it is signed out.'
+    : 'Until they are confirmed, your phones ring, but show no texts and cannot acknowledge.';
+  const check = makePhoneCheck({ onChange, onDone }, ask, phones, { confirm: 'No, confirm my phones', lost: 'Yes, a device was lost' });
+  const parts = [el('p', { className: 'hint' }, note), el('div', { className: 'phone-steps' }, check)];
+  const dialog = showDialog('wide phone-guide', 'Was a device lost?', ...parts);
+  return dialog;
 }

@@ -5,7 +5,7 @@ import { passwordField } from '../login/password-field.js';
 import { LAST_WAY_WARNING, listDevices } from '../devices/devices.js';
 import { button, el, put } from '../../widgets/dom.js';
 import { onSubmit, textField } from '../../widgets/forms.js';
-import { askWithPassword, listContacts, parseContacts, sendTestPage } from './contacts.js';
+import { askWithPassword, bindPassword, listContacts, parseContacts, sendTestPage } from './contacts.js';
 import { makePhoneCheck } from './lost-device.js';
 import { drawTopic } from './topic.js';
 
@@ -64,7 +64,7 @@ function topicStep({ talk, onChange }, exists) {
       if (problem) return problem;
       hasTopic = true;
       onChange();
-      return drawTopic(talk, password);
+      return drawTopic(bindPassword(talk, password));
     }),
   );
 }
@@ -176,7 +176,9 @@ export function makeConfirmation(guide) {
       const { contacts, problem } = parseContacts(await askWithPassword(talk, password));
       const contact = contacts.get(method);
       if (!contact?.address) return problem || 'This phone was removed meanwhile.';
-      return [makePhoneCheck(guide, password, [[method, contact]], { confirm: 'It is mine', lost: 'A device was lost' })];
+      return [
+        makePhoneCheck(guide, bindPassword(talk, password), [[method, contact]], { confirm: 'It is mine', lost: 'A device was lost' }),
+      ];
     },
   );
   return [form, foldButton('Cancel', guide)];

@@ -3,15 +3,15 @@
 
 import { el } from '../../widgets/dom.js';
 import { copyBox } from '../integrations/recipe-view.js';
-import { askWithPassword, parseContacts } from './contacts.js';
+import { parseContacts } from './contacts.js';
 import { drawQrCode } from './qr-code.js';
 
-/** Resolves with what to show, or with a problem. @param {Talk} talk @param {string} password @returns {Promise<string | Node[]>} */
-export async function drawTopic(talk, password) {
-  const listed = parseContacts(await askWithPassword(talk, password));
+/** Resolves with what to show, or with a problem. @param {import('./contacts.js').AskContact} ask @returns {Promise<string | Node[]>} */
+export async function drawTopic(ask) {
+  const listed = parseContacts(await ask());
   const topic = listed.contacts.get('ntfy')?.address;
   if (!topic) return listed.problem || 'Your topic was removed meanwhile. Close this, and set it up again.';
-  const { data, fields, problem: refusal } = await askWithPassword(talk, password, 'qr');
+  const { data, fields, problem: refusal } = await ask('qr');
   if (!fields) return refusal;
   const code = el(
     'div',
