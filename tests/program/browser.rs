@@ -347,6 +347,12 @@ fn a_team_signs_in_through_two_real_providers() {
 }
 
 #[test]
+#[ignore = "needs Chromium and Gitea"]
+fn after_a_sign_out_the_company_login_asks_who_is_there() {
+    browse("accounts/company-sign-out.mjs");
+}
+
+#[test]
 #[ignore = "needs the previous release, Chromium and nginx"]
 fn web_clients_keep_working_behind_nginx_while_the_cluster_is_upgraded() {
     browse("connection/upgrade.mjs");

@@ -6,6 +6,7 @@
 
 import { clear } from './features/login/ending.js';
 import { SIGNED_OUT, endLoss, readLoss, recordLoss } from './features/login/lost-login.js';
+import { MARK_HASH, markSignOut } from './features/login/shared-browser.js';
 import { deleteAllFiles } from './features/attachments/file-storage.js';
 import { Keep } from './store/keep.js';
 import { clearWorker } from './features/notifications/browser-push.js';
@@ -27,6 +28,7 @@ async function leave(keep) {
   endLoss(keep, '');
   const endings = clear(keep);
   keep.clear();
+  if (location.hash === MARK_HASH) markSignOut();
   // The answer ends this page, so the notifications and the subscription of this address go first.
   await Promise.race([Promise.all([clearWorker(true).catch(() => {}), deleteAllFiles()]), new Promise((end) => setTimeout(end, WORKER_WAIT))]);
   asker?.postMessage(endings, '*');

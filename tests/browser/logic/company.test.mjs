@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 
-import { authorizationUrl, readCallback, unexpired } from '../../../crates/web/assets/features/login/company-flow.js';
+import { authorizationUrl, hasIgnoredPrompt, readCallback, unexpired } from '../../../crates/web/assets/features/login/company-flow.js';
 
 const attempt = {
   purpose: { kind: 'login' },
@@ -39,6 +39,15 @@ test('a code is used only with the state of its attempt', () => checkCallbacks(r
 test('that table finds the deliberate bug of an unchecked state', () => {
   const buggy = runInNewContext(`(${readCallback})`.replace("query.get('state') !== attempt.state", 'false'), { URLSearchParams });
   assert.throws(() => checkCallbacks((...all) => structuredClone(buggy(...all))), /state=other/);
+});
+
+test('a provider has ignored the prompt unless it has shown a page', () => {
+  const prompted = { ...attempt, historyLength: 2 };
+  assert.deepEqual(
+    [1, 2, 3, 4].map((length) => hasIgnoredPrompt(prompted, length)),
+    [true, true, true, false],
+  );
+  assert.ok(!hasIgnoredPrompt(attempt, 1));
 });
 
 test('only Google is asked for the address, and each provider gets the prompt that it knows', () => {

@@ -16,6 +16,21 @@ export function offerAnotherAccount(talk, purpose, why) {
 }
 
 /**
+ * Asks who is there, after the provider has not done so.
+ * @param {Talk} talk @param {string} name is the account to which the provider's session leads @param {() => void} signIn
+ */
+export function askWhoIsThere(talk, name, signIn) {
+  const provider = providerName(talk);
+  const note = `This browser is still signed in at ${provider}, which has not asked who you are. If you are not ${inside(name)}, cancel, sign out at ${provider}, and try again.`;
+  const dialog = showRequestForm(`Are you ${inside(name)}?`, `Continue as ${inside(name)}`, [el('p', {}, note)], async () => {
+    signIn();
+    return '';
+  });
+  // Enter must not open somebody else's account.
+  dialog.querySelector('button')?.focus();
+}
+
+/**
  * Asks whether the company account of a sign-in is the right one, and then calls `link` with a grant for it. Resolves with a problem
  * unless a dialog is shown.
  * @param {Talk} talk @param {Purpose} purpose @param {string[]} grant

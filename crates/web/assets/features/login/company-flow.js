@@ -11,10 +11,14 @@ import { sha256 } from './sha256.js';
  */
 /** The name of a dialog, and its arguments. @typedef {[string, ...any[]]} Reopening */
 /**
- * What the browser remembers meanwhile. `began` is a time in milliseconds.
- * @typedef {{ purpose: Purpose, state: string, verifier: string, uri: string, hash: string, provider?: string, began: number }} Attempt
+ * What the browser remembers meanwhile. `began` is a time in milliseconds. `historyLength` is that of the tab, if the provider must ask
+ * who is there.
+ * @typedef {{ purpose: Purpose, state: string, verifier: string, uri: string, hash: string, provider?: string, began: number, historyLength?: number }} Attempt
  */
-/** Either a `grant`, which has the last fields of the request, or a `problem`. @typedef {{ purpose?: Purpose, grant: string[], problem: string }} Callback */
+/**
+ * Either a `grant`, which has the last fields of the request, or a `problem`. `isUnasked` says that the provider has ignored the prompt.
+ * @typedef {{ purpose?: Purpose, grant: string[], problem: string, isUnasked?: boolean }} Callback
+ */
 
 /** A request is tried this often while it is refused before the code is spent. */
 const ATTEMPTS_MAX = 3;
@@ -43,6 +47,14 @@ export function authorizationUrl(page, { state, verifier, uri }, wantsAnother = 
   if (wantsAnother) query.set('prompt', isGoogle ? 'select_account' : 'login');
   return `${page}&${query}`;
 }
+
+/**
+ * Returns whether a provider that had to ask who is there may have sent the browser straight back, as Gitea does. Its tokens do not tell,
+ * but redirects alone add only one entry to the tab's history. A new tab or a full history can give a false yes, which costs one click.
+ * @param {Attempt | undefined} attempt @param {number} historyLength
+ */
+export const hasIgnoredPrompt = (attempt, historyLength) =>
+  attempt?.historyLength !== undefined && historyLength <= attempt.historyLength + 1;
 
 /**
  * Reads the query with which the provider has sent the browser back, if it is one. Anybody can make such an address, so only the code is

@@ -12,7 +12,7 @@ import { openPhoneGuide } from '../phones/guide.js';
 import { askAboutLostDevice } from '../phones/lost-device.js';
 import { $, all, el, put } from '../../widgets/dom.js';
 import { showRequestForm } from '../../widgets/forms.js';
-import { confirmAccount, offerAnotherAccount } from './company-account.js';
+import { askWhoIsThere, confirmAccount, offerAnotherAccount } from './company-account.js';
 import { askCompany } from './company-flow.js';
 import { passwordField } from './password-field.js';
 import { goToProvider, learnWaysIn, providerName } from './provider.js';
@@ -46,7 +46,7 @@ export function setUpCompanyLogin(talk, connection, { changed, fail, showNotice,
   const tell = (/** @type {string} */ text) => (talk.me ? fail(text) : put($('why'), text));
 
   /** @param {Callback} returned */
-  async function finish({ purpose, grant, problem }) {
+  async function finish({ purpose, grant, problem, isUnasked }) {
     if (!purpose || problem) return tell(problem);
     if ((purpose.account ?? '') !== talk.me) return tell('The account in this browser has changed meanwhile. Start again.');
     if (purpose.kind === 'link') return tell(await askToLink(purpose, grant));
@@ -58,7 +58,8 @@ export function setUpCompanyLogin(talk, connection, { changed, fail, showNotice,
     $('otheraccount').hidden = !isWrongAccount;
     if (!reply.fields) return tell(reply.problem);
     const [, , , name, pass] = reply.fields;
-    if (!purpose.dialog) return connection.signIn('login', name, pass);
+    const signIn = () => connection.signIn('login', name, pass);
+    if (!purpose.dialog) return isUnasked ? askWhoIsThere(talk, name, signIn) : signIn();
     if (name !== talk.me)
       return offerAnotherAccount(
         talk,

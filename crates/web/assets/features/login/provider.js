@@ -4,7 +4,9 @@
 import { fetchHeaders } from '../../connection/addresses.js';
 import { webAddressesIn } from '../../connection/wire.js';
 import { startWorker } from '../notifications/browser-push.js';
-import { askCompany, authorizationUrl, readCallback, unexpired } from './company-flow.js';
+import { askCompany, authorizationUrl, hasIgnoredPrompt, readCallback, unexpired } from './company-flow.js';
+import { readLoss } from './lost-login.js';
+import { hasSeenSignOut } from './shared-browser.js';
 
 /** All tabs share the attempts, because a provider may continue in a new one. Unlike other keys, this one belongs to no account. */
 const STORED_ATTEMPTS = 'plainsong-company';
@@ -38,7 +40,7 @@ export async function learnWaysIn({ shell }) {
 }
 
 /** Goes to the provider, or resolves with the reason why not. @param {Talk} talk @param {import('./company-flow.js').Purpose} purpose */
-export async function goToProvider({ shell }, purpose, wantsAnother = false) {
+export async function goToProvider({ shell, keep }, purpose, wantsAnother = false) {
   const uri = `${location.origin}/`;
   const { fields, problem } = await askCompany(async () => {
     const [status, start] = await shell.exchange([['status'], ['company', 'start', uri]]);
@@ -49,9 +51,13 @@ export async function goToProvider({ shell }, purpose, wantsAnother = false) {
   // With the other addresses and a copy of the page, the return also works if this host dies meanwhile.
   await Promise.race([startWorker().catch(() => {}), new Promise((resolve) => setTimeout(resolve, WORKER_WAIT))]);
   const random = () => shell.key() + shell.key() + shell.key();
+  // A confirmation is accepted only for the account that is signed in.
+  const mustAsk = purpose.kind !== 'confirm' && (hasSeenSignOut() || Boolean(readLoss(keep)));
+  /** @type {Attempt} */
   const attempt = { purpose, state: random(), verifier: random(), uri, hash: location.hash, provider: shell.provider, began: Date.now() };
+  if (mustAsk) attempt.historyLength = history.length;
   if (!updateAttempts((stored) => [...stored, attempt])) return 'Allow this site to store data, and try again.';
-  location.assign(authorizationUrl(fields[3], attempt, wantsAnother));
+  location.assign(authorizationUrl(fields[3], attempt, wantsAnother || mustAsk));
   return '';
 }
 
@@ -67,5 +73,5 @@ export function takeCallback({ shell }) {
   const callback = readCallback(location.search, attempt);
   if (callback) history.replaceState(null, '', location.pathname + (attempt?.hash ?? ''));
   shell.provider = attempt?.provider;
-  return callback;
+  return callback && { ...callback, isUnasked: hasIgnoredPrompt(attempt, history.length) };
 }

@@ -7,6 +7,7 @@
 import { $, el, put } from '../../widgets/dom.js';
 import { addEndings } from './ending.js';
 import { readLoss } from './lost-login.js';
+import { MARK_HASH, markSignOut } from './shared-browser.js';
 import { fetchSites, isAnswering, sharesStorage } from '../../connection/addresses.js';
 
 /** An address answers within this, or not at all. */
@@ -25,6 +26,7 @@ export function setUpAway(talk, link, changed) {
   let visitor = null;
   let timer = 0;
   let wasLost = false;
+  const outPage = () => (talk.shell.provider ? `out.html${MARK_HASH}` : 'out.html');
 
   function know() {
     sites.clear();
@@ -63,19 +65,20 @@ export function setUpAway(talk, link, changed) {
     clearTimeout(timer);
     if (!visitor || visitor.closed) tour.splice(0).forEach((site) => failed.add(site));
     if (visitor && tour.length) {
-      visitor.location.replace(`${tour[0]}/out.html`);
+      visitor.location.replace(`${tour[0]}/${outPage()}`);
       timer = window.setTimeout(() => (failed.add(`${tour.shift()}`), goOn()), PATIENCE);
     } else visitor?.close();
     changed();
   }
 
   function signOut() {
+    if (talk.shell.provider) markSignOut();
     // The content security policy lets the page ask only replicas, and not the sites of `web.origins`.
     visit(
       far(),
       far().filter((site) => link.doors.includes(site)),
     );
-    openFrames('out.html', (site) => failed.add(site));
+    openFrames(outPage(), (site) => failed.add(site));
   }
 
   /** @param {string} page @param {(site: string) => void} [onSilence] */
