@@ -161,10 +161,14 @@ log:
   archive: ""
 
 accounts:
-  # Who may create accounts. The leader's value applies.
-  # - `open`: anyone who can reach a replica.
+  # Who may create accounts. While this is not set, people on this machine and on private networks may, and strangers are treated as with
+  # `signup: closed`, `require_password: true` and `names: members`. A stranger is a connection from a public address, through a proxy, or
+  # at a web port whose `web_url` or `web.origins` is public. With either value, all connections are treated alike:
+  # - `open`: anyone who can reach a replica may sign up, and then read all public rooms.
   # - `closed`: the operator, with `plainsong account create NAME`, and anyone who has an admin's invitation. Others get `err|FORBIDDEN`.
-  signup: open
+  #   Also set the next two settings as above. It is the leader's value that closes sign-up.
+  # signup: closed
+
   # Whether every account needs a password. If `true`, an account cannot be created without one, and nobody can log in to an account that
   # has none until you set one with `plainsong account password NAME`.
   require_password: false

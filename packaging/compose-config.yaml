@@ -8,5 +8,6 @@ replicas:
   - { id: 2, host: replica2, bind: 0.0.0.0, port: 5001, internal_port: 7001, web_port: 8001, web_url: "http://localhost:8002" }
   - { id: 3, host: replica3, bind: 0.0.0.0, port: 5001, internal_port: 7001, web_port: 8001, web_url: "http://localhost:8003" }
 
-# compose.yaml publishes the ports only on 127.0.0.1. Write `closed` before you let other machines reach them.
-accounts: { signup: open }
+# compose.yaml publishes the ports only on 127.0.0.1. A published port can hide the addresses of its clients, so add this line before you
+# let other machines reach one:
+# accounts: { signup: closed, require_password: true, names: members }

@@ -13,5 +13,6 @@ data_dir: /var/lib/plainsong
 replicas:
   - { id: 1, host: 127.0.0.1, port: 5001, internal_port: 7001, web_port: 8001 }
 
-# `closed`: a new account needs `plainsong account create NAME`, or an admin's invitation.
-accounts: { signup: open }
+# People on this host and on private networks can sign up. Others need `plainsong account create NAME`, or an admin's invitation.
+# To ask that of everybody:
+# accounts: { signup: closed, require_password: true, names: members }

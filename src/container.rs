@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use plainsong_command::access::variable;
 use plainsong_command::{Exit, Failure, owner};
 use plainsong_deploy::host_setup::{COMPOSE_CONFIG, COMPOSE_VARIABLE};
-use plainsong_server::config::{Config, IMAGE_VARIABLE, PACKAGED_FILE, ReplicaConfig, Signup, URL_VARIABLE};
+use plainsong_server::config::{Config, IMAGE_VARIABLE, PACKAGED_FILE, ReplicaConfig, URL_VARIABLE};
 
 /// The variable that lets a replica create a missing `secret_file`. It is for replicas that share that file, as those of `compose.yaml` do.
 const GENERATE_VARIABLE: &str = "PLAINSONG_GENERATE_SECRET";
@@ -49,17 +49,17 @@ pub(super) fn prepare(file: &Path, config: &mut Config, id: u16) -> Result<(), F
 fn describe_access(config: &Config, replica: &ReplicaConfig) -> Option<String> {
     let port = replica.web_port.filter(|_| replica.exposed().is_none())?;
     let url = config.web_url(replica)?;
-    Some(match (replica.web_bind, config.accounts.signup) {
+    Some(match (replica.web_bind, config.is_signup_closed()) {
         (None, _) if config.replicas.len() > 1 => return None,
         (None, _) => format!(
             "this replica listens only on the container's loopback address, which a published port does not reach. For a browser, \
              run the container with `-p 127.0.0.1:{port}:{port} -e {URL_VARIABLE}=http://localhost:{port}`"
         ),
-        (Some(_), Signup::Open) => format!(
+        (Some(_), false) => format!(
             "open {url} in a browser. Anyone who reaches port {port} can sign up, so publish it only on 127.0.0.1. To become the \
              admin, run `plainsong account first-admin` in this container"
         ),
-        (Some(_), Signup::Closed) => format!(
+        (Some(_), true) => format!(
             "the chat is at {url}, and sign-up is closed. For the first account, run `plainsong account first-admin` in this container"
         ),
     })

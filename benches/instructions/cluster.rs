@@ -191,6 +191,7 @@ impl Host {
             list: chat::limits::LIST_NAMES_DEFAULT,
             require_password: false,
             hides_names: false,
+            standing: plainsong_replica::session::Standing::Local,
             company_login: Arc::default(),
             requests_per_second: None,
             quota: chat::Quota::NONE,

@@ -96,6 +96,26 @@ impl Refusal {
         }
     }
 
+    /// Returns the refusal of a stranger's `create`.
+    pub const fn stranger_signup() -> Self {
+        let text = "sign-up is closed to connections from outside (`accounts.signup`); ask an admin for an invitation, or \
+                    the operator for an account";
+        Self { code: ErrCode::Forbidden, text: Cow::Borrowed(text) }
+    }
+
+    /// Returns the refusal of a stranger's login without a password. It is the same for every name.
+    pub const fn stranger_without_password() -> Self {
+        let text = "a login from outside needs a password while `accounts.signup` is not set; the operator can set one: \
+                    plainsong account password NAME";
+        Self { code: ErrCode::WrongPassword, text: Cow::Borrowed(text) }
+    }
+
+    /// Returns the refusal of a stranger's `list` or `who` before a login.
+    pub const fn stranger_listing() -> Self {
+        let text = "log in first: names are hidden from outside while `accounts.signup` is not set";
+        Self { code: ErrCode::NotLoggedIn, text: Cow::Borrowed(text) }
+    }
+
     /// Returns the refusal of a `passwd` or a `delete` on a connection that logged in with a ticket.
     pub const fn by_ticket() -> Self {
         let text = "a connection that logged in with a ticket may not do that; log in with the password first";

@@ -8,7 +8,9 @@ use std::io;
 
 use chat::{DataLine, OkLine, ReplicaLine, Reply, Role};
 use plainsong_replica::replica::cluster::certificate::{CERTIFICATE_DETAIL, ORDER_DETAIL};
+use plainsong_replica::replica::cluster::health::{CONFIG_DETAIL, SIGNUP_DETAIL};
 use plainsong_replica::replica::files::LOST_FILES_DETAIL;
+use plainsong_server::config::split_digest;
 
 use crate::access::wire::ReplicaConnection;
 use crate::output;
@@ -98,6 +100,18 @@ impl Report {
     /// Returns one detail about the replica that answered.
     pub fn own_detail(&self, of: &'static str) -> Option<&str> {
         self.detail(self.answered_by, of)
+    }
+
+    /// Returns the details that together identify the settings of the replica that answered.
+    pub fn settings(&self) -> Option<(&str, Option<&str>)> {
+        Some((self.own_detail(CONFIG_DETAIL)?, self.own_detail(SIGNUP_DETAIL)))
+    }
+
+    /// Returns whether the replica that answered runs with the config that has this `digest`, or `None` if it does not say.
+    pub fn runs_with(&self, digest: &str) -> Option<bool> {
+        let (hash, is_open) = split_digest(digest);
+        let (own_hash, signup) = self.settings()?;
+        Some(own_hash == hash && signup.is_none_or(|signup| (signup == "open") == is_open))
     }
 
     /// Returns whether the replica counts towards a majority.

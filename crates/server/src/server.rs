@@ -393,6 +393,7 @@ impl OpenReplica<'_> {
         )
         .start();
         let events = || ActorSender::to(&replicator);
+        events().do_send(self.file.signup_detail());
         events().do_send(self.file.status_detail());
         let host_files = HostFiles {
             config_file: self.file.path.to_owned(),

@@ -162,6 +162,7 @@ fn session_config() -> SessionConfig {
         list: 1000,
         require_password: false,
         hides_names: false,
+        standing: plainsong_replica::session::Standing::Unjudged,
         company_login: Arc::default(),
         requests_per_second: None,
         quota: chat::Quota::NONE,

@@ -18,7 +18,7 @@ use plainsong_replica::session::messages::{
     AsOf, ClusterStatus, LoginConfirmed, PushKind, ReplicaStatus, RetryLater, SessionId, SessionOp, SessionRequest,
     SessionResponse, SessionUpdate,
 };
-use plainsong_replica::session::{ListingPool, SessionConfig};
+use plainsong_replica::session::{ListingPool, SessionConfig, Standing};
 
 use crate::MapStorage;
 
@@ -33,6 +33,7 @@ pub fn config() -> SessionConfig {
         list: 1000,
         require_password: false,
         hides_names: false,
+        standing: Standing::Unjudged,
         company_login: Arc::default(),
         requests_per_second: None,
         quota: chat::Quota::NONE,

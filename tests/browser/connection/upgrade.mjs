@@ -23,6 +23,8 @@ const WITHIN = 60_000;
 
 const { cluster, end } = await startCluster(3, (cluster) => {
   cluster.webUrlOf = () => new URL(ADDRESS).origin;
+  // Visitors sign up through the proxy.
+  cluster.more = { accounts: { signup: 'open' } };
   for (const replica of cluster.replicas) replica.program = RELEASED;
 });
 const { replicas } = cluster;

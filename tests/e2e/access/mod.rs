@@ -7,4 +7,5 @@ pub mod diagnostics;
 pub mod passwords;
 pub mod people;
 pub mod secrets;
+pub mod signup;
 pub mod strangers;

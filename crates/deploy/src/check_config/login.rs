@@ -3,7 +3,7 @@
 use chat::{Grant, Password};
 use plainsong_command::Failure;
 use plainsong_server::company_login::{INVALID_CLIENT, INVALID_GRANT, Provider, ProviderError};
-use plainsong_server::config::{Config, ConfigError, LoginConfig, Signup};
+use plainsong_server::config::{Config, ConfigError, LoginConfig};
 
 use super::findings::{Finding, Level};
 
@@ -12,8 +12,9 @@ const WRONG_SECRET: &str = "a-wrong-secret-from-plainsong-check-config";
 /// Returns what is wrong with the settings alone.
 pub(super) fn warnings(config: &Config) -> Vec<String> {
     let Some(login) = &config.login else { return Vec::new() };
-    let open = format!("anyone can still sign up without {}: set `accounts.signup` to `closed`", login.name);
-    login.read_secret().err().into_iter().chain((config.accounts.signup == Signup::Open).then_some(open)).collect()
+    let place = if config.accounts.signup.is_none() { " on a private network" } else { "" };
+    let open = format!("anyone can still sign up without {}{place}: set `accounts.signup` to `closed`", login.name);
+    login.read_secret().err().into_iter().chain((!config.is_signup_closed()).then_some(open)).collect()
 }
 
 /// Reads the provider's discovery document, and tries the client's secret with a code that cannot be valid.

@@ -11,7 +11,6 @@ use std::time::{Duration, Instant};
 use chat::comma_separated;
 use plainsong_command::report::Report;
 use plainsong_command::{Exit, Failure, output};
-use plainsong_replica::replica::cluster::health::CONFIG_DETAIL;
 use plainsong_server::config::{Config, FIREWALL_FILE};
 
 use super::bundle::{Bundle, CONFIG_FILE, RECORD_FILE, write_private};
@@ -139,7 +138,7 @@ impl Deployment<'_> {
                 self.go_back(target, began, &failure)
             });
         }
-        let differs = |report: &Report| report.own_detail(CONFIG_DETAIL).is_some_and(|own| own != digest);
+        let differs = |report: &Report| report.runs_with(digest) == Some(false);
         if let Some(id) = query(self.file)?.into_iter().find(differs).map(|report| report.answered_by) {
             let next = format!("`systemctl cat plainsong@{id}` on its host shows which config it reads");
             return Err(Failure::new(Exit::Failed, format!("replica {id} still runs with other settings: {next}")));

@@ -140,7 +140,7 @@ mod tests {
         let config = parse(&merge(&text, &parse(&text), &automatic).expect("merged"));
         assert_eq!(
             (&*config.cluster, config.data_dir.to_str(), config.accounts.signup),
-            ("plainsong", Some("/srv"), Signup::Closed)
+            ("plainsong", Some("/srv"), Some(Signup::Closed))
         );
         assert!(
             config.acme.is_some()

@@ -262,7 +262,7 @@ mod tests {
                 directory.map(|url| url.replace(' ', ""))
             );
             assert!(config.has_tls() && config.replicas.iter().all(|replica| replica.tls_port.is_some()));
-            assert!(config.accounts.signup == Signup::Closed && config.accounts.require_password);
+            assert!(config.accounts.signup == Some(Signup::Closed) && config.accounts.require_password);
             assert_eq!(config.push_contact_warning(), None);
             let bound: Vec<_> = config.replicas.iter().filter_map(|replica| replica.bind).collect();
             assert_eq!(comma_separated(bound), "0.0.0.0, ::, 0.0.0.0");

@@ -9,7 +9,6 @@ use plainsong_command::output::{self, confirm};
 use plainsong_command::report::Report;
 use plainsong_command::settings_diff::parse_unchecked;
 use plainsong_command::{Exit, Failure};
-use plainsong_replica::replica::cluster::health::CONFIG_DETAIL;
 use plainsong_server::config::{BACKUP_FILE, Config, FIREWALL_FILE};
 
 use super::bundle::{Bundle, CONFIG_FILE};
@@ -174,12 +173,12 @@ pub(super) fn confirm_login_change(targets: &[Target<'_>], reports: &[Report], c
 
 /// Returns the files with which a host's replica has last run, or `None` if it has not run, or they are unknown.
 pub(super) fn files_in_force(target: &Target<'_>, all: &[Target<'_>], reports: &[Report]) -> Option<Bundle> {
-    let digest = |target: &Target<'_>| {
-        reports.iter().find(|report| report.answered_by == target.id())?.own_detail(CONFIG_DETAIL)
-    };
+    let report = |target: &Target<'_>| reports.iter().find(|report| report.answered_by == target.id());
+    let digest = |target: &Target<'_>| report(target)?.settings();
     let found = &target.found;
-    let runs_others =
-        digest(target).zip(found.digest.as_deref()).is_some_and(|(running, installed)| running != installed);
+    let runs_others = report(target)
+        .zip(found.digest.as_deref())
+        .is_some_and(|(report, installed)| report.runs_with(installed) == Some(false));
     let mut files = found.files.clone();
     // A replica that is down may have failed with the files of an apply that was interrupted.
     if let Some(snapshot) =

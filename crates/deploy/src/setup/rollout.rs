@@ -2,7 +2,6 @@
 
 use chat::comma_separated;
 use plainsong_command::report::Report;
-use plainsong_replica::replica::cluster::health::CONFIG_DETAIL;
 use plainsong_server::config::{Config, ReplicaConfig, Replication};
 
 /// Another replica, as the host that is being set up sees it.
@@ -51,7 +50,7 @@ pub(super) fn unlisted_member(config: &Config, reports: &[Report]) -> Option<u64
 
 /// Returns the replicas that run with other settings than those of `digest`.
 pub(super) fn to_restart(reports: &[Report], digest: &str) -> Vec<u64> {
-    let outdated = reports.iter().filter(|report| report.own_detail(CONFIG_DETAIL) != Some(digest));
+    let outdated = reports.iter().filter(|report| report.runs_with(digest) != Some(true));
     outdated.map(|report| report.answered_by).collect()
 }
 
@@ -63,13 +62,12 @@ pub(super) fn deferred(reports: &[Report], digest: &str, skipped: &[u16]) -> Vec
 
 /// Returns those of the replicas `ids` that run with other settings `now` than `before`, or that did not run then.
 pub(super) fn restarted_since(before: &[Report], now: &[Report], ids: &[u64]) -> Vec<u64> {
-    let digest = |reports: &[Report], id: u64| {
-        reports
-            .iter()
-            .find(|report| report.answered_by == id)
-            .map(|report| report.own_detail(CONFIG_DETAIL).map(str::to_owned))
+    let has_changed = |id: &u64| {
+        let [before, now] =
+            [before, now].map(|reports| reports.iter().find(|report| report.answered_by == *id).map(Report::settings));
+        now.is_some() && now != before
     };
-    ids.iter().copied().filter(|id| digest(now, *id).is_some() && digest(now, *id) != digest(before, *id)).collect()
+    ids.iter().copied().filter(has_changed).collect()
 }
 
 /// Returns whether replicas of a cluster answer, but too few to serve even once the others have joined with empty disks.

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use chat::comma_separated;
 use plainsong_command::report::Report;
-use plainsong_replica::replica::cluster::health::CONFIG_DETAIL;
+use plainsong_replica::replica::cluster::health::{CONFIG_DETAIL, SIGNUP_DETAIL};
 use plainsong_server::config::{COPIED_DETAIL, Config, CopiedFiles, is_in_image};
 
 const ADVICE: &str = "`plainsong apply --dry-run` shows the difference, and `plainsong apply` removes it";
@@ -34,6 +34,7 @@ pub(crate) fn differences(reports: &[Report], own: Option<(&Path, &Config)>) -> 
     let settings = match own {
         Some((file, config)) => outdated_config(reports, &config.digest(file), file),
         None => disagreement(reports, CONFIG_DETAIL)
+            .or_else(|| disagreement(reports, SIGNUP_DETAIL))
             .map(|groups| format!("config: the settings differ between {groups}: {}", advice(ADVICE))),
     };
     let files = own.and_then(|(file, config)| OwnFiles::read(file, config));
@@ -42,7 +43,7 @@ pub(crate) fn differences(reports: &[Report], own: Option<(&Path, &Config)>) -> 
 
 /// Returns a line that names the replicas whose settings are not those of `file`, which have this `digest`.
 fn outdated_config(reports: &[Report], digest: &str, file: &Path) -> Option<String> {
-    let outdated = reports.iter().filter(|report| report.own_detail(CONFIG_DETAIL).is_some_and(|own| own != digest));
+    let outdated = reports.iter().filter(|report| report.runs_with(digest) == Some(false));
     let ids = comma_separated(outdated.map(|report| report.answered_by));
     let next = advice("if that file is the newest, restart with it; on installed hosts, `plainsong apply` does that");
     (!ids.is_empty()).then(|| {
@@ -113,6 +114,18 @@ mod tests {
         let line = outdated_config(&reports, "a", Path::new("c.yaml")).expect("one differs");
         assert!(line.starts_with("config: other settings than those of c.yaml are in force on replica 2:"), "{line}");
         assert_eq!(outdated_config(&reports[1..], "b", Path::new("c.yaml")), None);
+    }
+
+    #[test]
+    fn signup_is_compared_where_a_replica_reports_it() {
+        let mut reports = reports(&["config|a", "config|a", "config|a"]);
+        reports[0].lines.push("detail|1|signup|open".to_owned());
+        assert!(differences(&reports, None).is_empty());
+        reports[1].lines.push("detail|2|signup|unset".to_owned());
+        assert!(differences(&reports, None)[0].contains("between replica 1 and replica 2:"));
+        for (digest, ids) in [("a", "on replica 1:"), ("a+open", "on replica 2:")] {
+            assert!(outdated_config(&reports, digest, Path::new("c.yaml")).expect("one differs").contains(ids));
+        }
     }
 
     #[test]

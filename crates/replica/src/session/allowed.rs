@@ -13,13 +13,16 @@ use crate::time_zones::find_zone;
 impl SessionCore {
     /// Refuses a request that this connection may not send.
     pub(super) fn allows(&self, request: &Request) -> Result<(), Refusal> {
+        // `^$` matches no name. Programs list it to find out whether the replica answers reads.
+        if matches!(request, Request::List { pattern: Some(pattern), .. } if pattern.to_string() == "^$") {
+            return Ok(());
+        }
+        self.check_standing(request)?;
         match request {
             Request::Passwd { .. } | Request::Delete | Request::CreateLink(_) if self.logged_in_with().is_some() => {
                 Err(Refusal::by_ticket())
             }
             Request::Ticket { ends: true } if self.ticket.is_none() => Err(Refusal::no_ticket()),
-            // `^$` matches no name. Programs list it to find out whether the replica answers reads.
-            Request::List { pattern: Some(pattern), .. } if pattern.to_string() == "^$" => Ok(()),
             Request::List { .. } | Request::Who { .. } if self.config.hides_names && self.principal.is_none() => {
                 Err(Refusal::of(ErrCode::NotLoggedIn))
             }

@@ -60,6 +60,7 @@ mod replies;
 mod requests;
 pub mod search;
 mod steps;
+mod strangers;
 #[cfg(test)]
 #[path = "../../../testkit/src/session.rs"]
 pub mod testkit;
@@ -75,6 +76,16 @@ pub use host_setup::{HostSetup, Supervisor};
 pub use limits::listings::ListingPool;
 pub use link_tokens::hash_link_token;
 
+/// Whether a connection is a stranger's, as `strangers.rs` defines it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Standing {
+    /// `accounts.signup` is set, so the same settings apply to all connections.
+    Unjudged,
+    /// Nothing has shown that it comes from outside.
+    Local,
+    Stranger,
+}
+
 /// The settings that all sessions of a replica share.
 #[derive(Clone, Debug)]
 pub struct SessionConfig {
@@ -89,6 +100,7 @@ pub struct SessionConfig {
     pub require_password: bool,
     /// Whether only logged-in connections may see account names (`accounts.names: members`).
     pub hides_names: bool,
+    pub standing: Standing,
     pub company_login: Arc<CompanyLogin>,
     pub requests_per_second: Option<NonZeroU32>,
     /// The limits on accounts and stored messages, as this replica would write them into a log entry if it were the leader.

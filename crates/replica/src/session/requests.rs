@@ -63,6 +63,9 @@ impl SessionCore {
             }
             let Some((arrived_at, item)) = self.input.next(self.now) else { return };
             self.active = self.now;
+            if let LineItem::Line(line) = &item {
+                self.notice_forwarding(line);
+            }
             if let Some(proxy) = self.proxy.take() {
                 let named = if let LineItem::Line(line) = &item { parse_proxy_header(line, proxy) } else { None };
                 self.actions.client = Some(named.unwrap_or(proxy));

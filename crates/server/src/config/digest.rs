@@ -5,7 +5,17 @@ use std::path::{self, Path, PathBuf};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::{Config, PACKAGED_FILE, read_pem};
+use super::{Config, PACKAGED_FILE, Signup, read_pem};
+
+/// Follows the hash in the digest of a config with `signup: open`. The hash is the same as without the setting, because all releases must
+/// agree on it, and `open` used to be the default.
+const OPEN_SUFFIX: &str = "+open";
+
+/// Splits a digest into its hash, and whether its config has `signup: open`. `status` has a detail for each.
+#[must_use]
+pub fn split_digest(digest: &str) -> (&str, bool) {
+    digest.strip_suffix(OPEN_SUFFIX).map_or((digest, false), |hash| (hash, true))
+}
 
 impl Config {
     /// Returns a digest of this config, which was loaded from `file`, and of its ACME account key. It does not depend on comments, on
@@ -16,6 +26,7 @@ impl Config {
         let absolute = |path: &Path| path::absolute(path).unwrap_or_default();
         let folders = [absolute(file), PACKAGED_FILE.into()].map(|file| file.with_file_name(""));
         let mut portable = Self { data_dir: PathBuf::new(), ..self.clone() };
+        let open = portable.accounts.signup.take_if(|signup| *signup == Signup::Open);
         for (_, path) in portable.paths_mut() {
             let whole = absolute(path);
             let relative = folders.iter().find_map(|folder| whole.strip_prefix(folder).ok()).unwrap_or(&whole);
@@ -30,7 +41,8 @@ impl Config {
             .chain_update(self.oncall.watchdog_url.trim())
             .chain_update(account_key)
             .finalize();
-        format!("{:08x}", u32::from_be_bytes([hash[0], hash[1], hash[2], hash[3]]))
+        let hash = u32::from_be_bytes([hash[0], hash[1], hash[2], hash[3]]);
+        format!("{hash:08x}{}", open.map_or("", |_| OPEN_SUFFIX))
     }
 }
 
@@ -52,6 +64,14 @@ mod tests {
         let replicas = "replicas: [{id: 1, host: localhost, port: 1, internal_port: 2}]";
         std::fs::write(&file, format!("{replicas}\n{settings}\n")).expect("written");
         Config::load(&file).expect("it is valid").digest(&file)
+    }
+
+    #[test]
+    fn open_signup_changes_the_digest_but_not_its_hash() {
+        let [unset, open, closed] =
+            ["", "signup: open", "signup: closed"].map(|it| digest(&format!("accounts: {{{it}}}")));
+        assert_eq!([split_digest(&unset), split_digest(&open)], [(&*unset, false), (&*unset, true)]);
+        assert_ne!(closed, unset);
     }
 
     #[test]

@@ -10,8 +10,8 @@ use plainsong_web::origins::host_of;
 
 use super::check::{SITE, is_web_url};
 use super::{
-    Config, ConfigError, SECRET_BYTES_MIN, Secret, Signup, SuppliedSecret, is_loopback, pasted_secrets,
-    without_brackets, without_password,
+    Config, ConfigError, SECRET_BYTES_MIN, Secret, SuppliedSecret, is_loopback, pasted_secrets, without_brackets,
+    without_password,
 };
 
 /// The variable that the container image sets. It makes a replica run as the owner of its data.
@@ -44,12 +44,12 @@ impl Environment {
         self.url.as_deref().map_or(Ok(()), |url| apply_url(url, config)).map_err(ConfigError::Environment)
     }
 
-    /// Returns whether strangers can reach the replica, while the config with this `text` does not say who may see names.
+    /// Returns whether other machines can reach the replica, while the config with this `text` does not say who may see names.
     pub(super) fn hides_names(&self, text: &str) -> bool {
         let sets_names = || {
             serde_yaml::from_str::<serde_yaml::Value>(text).is_ok_and(|config| !config["accounts"]["names"].is_null())
         };
-        self.url.as_deref().and_then(host_of).is_some_and(|host| is_public(&host)) && !sets_names()
+        self.url.as_deref().is_some_and(is_elsewhere) && !sets_names()
     }
 
     fn apply_secret(&self, config: &mut Config) -> Result<(), String> {
@@ -86,9 +86,9 @@ impl Environment {
 
 /// Opens the web port of the only replica to other machines, for the origin `url`. The other ports stay as they are.
 fn apply_url(url: &str, config: &mut Config) -> Result<(), String> {
-    let Some(host) = host_of(url).filter(|_| is_web_url(url)) else {
+    if !is_web_url(url) {
         return Err(format!("{URL_VARIABLE} is {:?}: {SITE}", without_password(url)));
-    };
+    }
     let [replica] = &mut config.replicas[..] else {
         return Err(format!(
             "{URL_VARIABLE} is for a single replica, and the config has {}: remove the variable, and give each replica `web_url` and \
@@ -101,14 +101,12 @@ fn apply_url(url: &str, config: &mut Config) -> Result<(), String> {
     }
     replica.web_url = Some(url.to_owned());
     replica.web_bind = Some(replica.bind.filter(IpAddr::is_unspecified).unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
-    if is_public(&host) {
-        config.accounts.signup = Signup::Closed;
-    }
     Ok(())
 }
 
-fn is_public(host: &str) -> bool {
-    host != "localhost" && !without_brackets(host).parse().is_ok_and(is_loopback)
+/// Returns whether a URL is meant for other machines than this one.
+pub(super) fn is_elsewhere(url: &str) -> bool {
+    host_of(url).is_some_and(|host| host != "localhost" && !without_brackets(&host).parse().is_ok_and(is_loopback))
 }
 
 /// Returns whether this process runs in the container image.
@@ -153,17 +151,17 @@ mod tests {
 
     #[test]
     fn a_url_that_is_not_local_closes_signup() {
-        let signup = |url| applied(SINGLE, &with_url(url)).expect(url).accounts.signup;
+        let is_closed = |url| applied(SINGLE, &with_url(url)).expect(url).is_signup_closed();
         for url in ["http://localhost:8001", "http://LOCALHOST", "http://127.0.0.1:8001", "http://[::1]:8001"] {
-            assert_eq!(signup(url), Signup::Open, "{url}");
+            assert!(!is_closed(url), "{url}");
         }
         for url in
             ["https://chat.example", "http://192.168.1.5:8001", "http://0.0.0.0:8001", "http://localhost.example"]
         {
-            assert_eq!(signup(url), Signup::Closed, "{url}");
+            assert!(is_closed(url), "{url}");
         }
         let closed = applied(&format!("{SINGLE}\naccounts: {{signup: closed}}"), &with_url("http://localhost"));
-        assert_eq!(closed.expect("it is valid").accounts.signup, Signup::Closed, "the variable never opens it");
+        assert!(closed.expect("it is valid").is_signup_closed(), "the variable never opens it");
     }
 
     #[test]

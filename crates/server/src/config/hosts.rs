@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 
 use plainsong_client::Resolver;
 
-use super::{Config, ReplicaConfig, Signup};
+use super::{Config, ReplicaConfig};
 
 impl ReplicaConfig {
     /// Returns the socket address on which the replica listens for `port`. Its IP address is the replica's `bind`
@@ -74,19 +74,6 @@ impl Config {
         }
     }
 
-    /// Returns a warning for the operator if anybody on another machine can create accounts.
-    #[must_use]
-    pub fn signup_warning(&self) -> Option<String> {
-        let (replica, (key, address)) = self.replicas.iter().find_map(|replica| Some((replica, replica.exposed()?)))?;
-        (self.accounts.signup == Signup::Open).then(|| {
-            format!(
-                "`accounts.signup`: it is open, and other machines reach replica {} (its `{key}` is {address}): anybody there can \
-                 create an account. To prevent that, write `signup: closed`, and create accounts with `plainsong account create NAME`",
-                replica.id
-            )
-        })
-    }
-
     fn resolution_warning(&self, replica: &ReplicaConfig, found: &[IpAddr]) -> Option<String> {
         let ReplicaConfig { id, host, bind, .. } = replica;
         let Some(first) = found.first() else {
@@ -140,21 +127,6 @@ mod tests {
         assert_eq!(own_address(&resolver, "here.test:5001").expect("remembered").to_string(), "127.0.0.1:5001");
         let error = own_address(&resolver, "moved.test:5001").expect_err("outdated");
         assert!(error.to_string().contains("DNS lookup of moved.test failed"), "{error}");
-    }
-
-    #[test]
-    fn open_signup_causes_a_warning_where_other_machines_can_use_it() {
-        let warning_for = |host: &str, accounts: &str| {
-            let text = format!(
-                "secret: long-enough-to-be-one\nreplicas: [{{id: 1, host: {host}, port: 1, internal_port: 2}}]\n{accounts}"
-            );
-            Config::parse(text.as_bytes()).expect("sound").signup_warning()
-        };
-        let warning = warning_for("10.0.0.1", "").expect("a remark");
-        assert!(warning.contains("10.0.0.1") && warning.contains("signup: closed"), "{warning}");
-        assert!(warning_for("10.0.0.1", "accounts: {signup: open}").is_some());
-        assert_eq!(warning_for("10.0.0.1", "accounts: {signup: closed}"), None);
-        assert_eq!(warning_for("localhost", ""), None);
     }
 
     /// Debian and Ubuntu write `127.0.1.1 own-name` to /etc/hosts.

@@ -29,6 +29,7 @@ pub mod program_files;
 mod programs;
 mod push;
 mod secret;
+mod signup;
 mod text;
 mod tls;
 mod web;
@@ -46,6 +47,7 @@ pub use backup_plan::{BACKUP_FILE, BACKUP_PLAN_DETAIL, BackupPlan};
 pub use built_in::{PACKAGED_FILE, default_config_path, is_built_in};
 use check::Violation;
 pub use copied_files::{COPIED_DETAIL, CopiedFiles};
+pub use digest::split_digest;
 use environment::Environment;
 pub use environment::{IMAGE_VARIABLE, URL_VARIABLE, is_in_image};
 pub use error::{ConfigError, Problem, read_error_advice};
@@ -257,8 +259,9 @@ pub struct LogConfig {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Accounts {
-    /// Who creates accounts.
-    pub signup: Signup,
+    /// Who creates accounts. While it is not set, only connections that are not strangers' do: see [`crate::http::strangers`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub signup: Option<Signup>,
     /// Refuse a `create` without a password, and a `login` to an account that has none.
     pub require_password: bool,
     /// Who can see the names of accounts, and which of them are online.
@@ -294,11 +297,10 @@ pub enum Audience {
 }
 
 /// Who creates accounts.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Signup {
     /// Everybody who can reach a replica.
-    #[default]
     Open,
     /// Only an operator, with `plainsong account`.
     Closed,

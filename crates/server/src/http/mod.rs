@@ -8,6 +8,7 @@
 //! |---|---|
 //! | [`route`] | what a method and a path ask for |
 //! | [`proxies`] | where a request comes from, when it comes through a proxy |
+//! | [`strangers`] | which connections may come from the internet |
 //! | [`metrics_access`] | which clients may read `/metrics` |
 //! | [`upgrade`] | how a request becomes a WebSocket |
 //! | [`frames`] | how WebSocket frames and lines become each other |
@@ -44,6 +45,7 @@ pub mod posts;
 pub mod preview;
 pub mod proxies;
 pub mod route;
+pub mod strangers;
 pub mod upgrade;
 
 use bytes::Bytes;

@@ -9,7 +9,7 @@ use plainsong_replica::replica::maintenance::log_retention::{CUT_MARGIN, LogRete
 use plainsong_replica::wire::operator::Addresses;
 
 use crate::actors::web::WebSettings;
-use crate::config::{Config, LogConfig, ReplicaConfig, Replication, Signup};
+use crate::config::{Config, LogConfig, ReplicaConfig, Replication};
 use crate::http::challenge::PlainHttp;
 
 const SECONDS_A_DAY: u64 = 24 * 60 * 60;
@@ -48,7 +48,8 @@ pub(super) fn web_settings(config: &Config, me: ReplicaId) -> WebSettings {
         origins: config.web.origins.clone(),
         common_url: config.common_web_url(),
         login_name: config.login.as_ref().map(|login| utf8_percent_encode(&login.name, NON_ALPHANUMERIC).to_string()),
-        is_signup_open: config.accounts.signup == Signup::Open,
+        is_signup_closed: config.is_signup_closed(),
+        is_public: config.replica(me.0).is_some_and(|replica| config.public_site(replica).is_some()),
         proxies: config.web.networks(),
         readers: config.web.readers(),
         file_bytes: config.limits.file_bytes,
@@ -76,11 +77,12 @@ pub(super) fn mode(config: &Config) -> Mode {
 }
 
 /// Returns the configured limits that the leader writes into log entries, so that all replicas apply the same ones.
-pub(super) fn quota(Config { limits, accounts, oncall, .. }: &Config) -> chat::Quota {
+pub(super) fn quota(config: &Config) -> chat::Quota {
+    let Config { limits, oncall, .. } = config;
     chat::Quota {
         mailbox_messages: unless_zero(limits.mailbox_messages),
         mailbox_bytes: unless_zero(limits.mailbox_bytes),
-        accounts: if accounts.signup == Signup::Closed { Some(0) } else { unless_zero(limits.accounts) },
+        accounts: if config.is_signup_closed() { Some(0) } else { unless_zero(limits.accounts) },
         invited_accounts: unless_zero(limits.accounts),
         retention: unless_zero(u64::from(limits.retention_days) * SECONDS_A_DAY),
         account_rooms: unless_zero(limits.rooms_per_account),

@@ -14,7 +14,7 @@ use std::{fs, io};
 use actix::Addr;
 use plainsong_consensus::ReplicaId;
 use plainsong_replica::replica::events::Event;
-use plainsong_replica::session::{CompanyLogin, ListingPool, SessionConfig};
+use plainsong_replica::session::{CompanyLogin, ListingPool, SessionConfig, Standing};
 use tokio::sync::watch;
 
 use super::{OpenReplica, ServerError, from_config};
@@ -157,6 +157,7 @@ impl OpenReplica<'_> {
             list: config.limits.list as usize,
             require_password: config.accounts.require_password,
             hides_names: config.accounts.names == Audience::Members,
+            standing: if config.accounts.signup.is_some() { Standing::Unjudged } else { Standing::Local },
             company_login: Arc::new(CompanyLogin {
                 redirect_uris: config.redirect_uris(),
                 issuer: config.login.as_ref().map(|login| login.issuer.clone()).unwrap_or_default(),
@@ -221,6 +222,12 @@ impl OpenReplica<'_> {
                 Rc::clone(&relay),
             );
             open(listener, PortProtocol::Web(Rc::new(web)), &config.web_url(me).unwrap_or_default())?;
+            if let Some((key, url)) = config.public_site(me).filter(|_| config.accounts.signup.is_none()) {
+                log::info!(
+                    "{url} (`{key}`) is public and `accounts.signup` is not set, so the web port allows no sign-up, and no login \
+                     without a password"
+                );
+            }
         }
         if let (Some(listener), Some(port)) = (&self.clients.http, me.http_port) {
             let plain_http = from_config::plain_http(config, me, self.acme.map(|acme| acme.thumbprint.clone()));

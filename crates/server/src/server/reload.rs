@@ -8,14 +8,14 @@ use std::num::NonZeroU32;
 use std::path::Path;
 use std::sync::Arc;
 
-use plainsong_replica::replica::cluster::health::CONFIG_DETAIL;
+use plainsong_replica::replica::cluster::health::{CONFIG_DETAIL, SIGNUP_DETAIL};
 use plainsong_replica::replica::events::Event;
 use plainsong_replica::session::{HostSetup, SessionConfig};
 use tokio::sync::watch;
 
 use crate::actors::clients::client_listener::ConnectionSettings;
 use crate::actors::clients::connection_limits::ConnectionLimit;
-use crate::config::{Config, Limits};
+use crate::config::{Config, Limits, Signup, split_digest};
 use crate::descriptors;
 
 fn connection_settings(session: SessionConfig, limits: &Limits, config: &Config) -> ConnectionSettings {
@@ -58,7 +58,17 @@ impl<'a> ConfigFile<'a> {
 
     /// Returns the event that makes `status` show which settings are in force.
     pub(super) fn status_detail(&self) -> Event {
-        Event::HostDetail(CONFIG_DETAIL, Some(self.digest.borrow().clone()))
+        Event::HostDetail(CONFIG_DETAIL, Some(split_digest(&self.digest.borrow()).0.to_owned()))
+    }
+
+    /// Returns the event that makes `status` show `accounts.signup`, which only a restart changes.
+    pub(super) fn signup_detail(&self) -> Event {
+        let value = match self.started_with.accounts.signup {
+            Some(Signup::Open) => "open",
+            Some(Signup::Closed) => "closed",
+            None => "unset",
+        };
+        Event::HostDetail(SIGNUP_DETAIL, Some(value.to_owned()))
     }
 
     /// Returns the limits for new connections, with `session` as the base of their settings.

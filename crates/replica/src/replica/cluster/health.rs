@@ -21,6 +21,9 @@ use crate::session::messages::{ClusterStatus, DetailStatus, ReplicaStatus};
 
 /// The detail of `status` with a digest of the settings with which the answering replica runs.
 pub const CONFIG_DETAIL: &str = "config";
+/// The detail of `status` with the answering replica's `accounts.signup`: `open`, `closed` or `unset`. The digest in [`CONFIG_DETAIL`] is
+/// the same for `open` and `unset`.
+pub const SIGNUP_DETAIL: &str = "signup";
 /// The detail of `status` with the age in seconds of the answering replica's newest backup.
 pub const BACKUP_DETAIL: &str = "backup";
 /// The number of election timeouts without a leader after which a starting replica counts as waiting for other replicas or the operator. An

@@ -9,4 +9,5 @@ mod files;
 mod logins;
 mod printing;
 mod rooms;
+mod strangers;
 mod tickets;

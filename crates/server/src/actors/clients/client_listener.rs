@@ -32,6 +32,7 @@ use crate::actors::web::certificates::{Certificates, TlsAccept};
 use crate::actors::web::{HttpListener, plain_http, transport};
 use crate::http::challenge::PlainHttp;
 use crate::http::proxies::{Network, is_listed};
+use crate::http::strangers::is_from_outside;
 
 /// The idle time after which the kernel starts keepalive probes. The connection is closed after `KEEPALIVE_PROBES` unanswered ones.
 const KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
@@ -70,6 +71,17 @@ impl SessionFactory {
 
     pub fn limits(&self) -> ConnectionSettings {
         self.limits.borrow().clone()
+    }
+
+    /// Returns whether a connection from this address may come from the internet.
+    pub fn is_from_outside(&self, address: IpAddr) -> bool {
+        is_from_outside(&self.proxies, address)
+    }
+
+    /// Returns the settings of a new session.
+    pub fn session_config(&self, is_from_outside: bool) -> Arc<SessionConfig> {
+        let config = self.limits().session;
+        if is_from_outside && let Some(stricter) = config.for_stranger() { Arc::new(stricter) } else { config }
     }
 
     pub fn links(&self) -> SessionRecipients {
@@ -111,20 +123,27 @@ pub enum PortProtocol {
 
 impl PortProtocol {
     fn serve(&self, stream: TcpStream, peer: Peer, session_factory: &Rc<SessionFactory>) {
+        let is_from_outside = session_factory.is_from_outside(peer.address);
         match self {
             Self::Lines => {
                 let (reader, writer) = stream.into_split();
-                Session::start(peer, reader, writer, session_factory.limits().session, session_factory.links());
+                Session::start(
+                    peer,
+                    reader,
+                    writer,
+                    session_factory.session_config(is_from_outside),
+                    session_factory.links(),
+                );
             }
             Self::SecureLines(certificates) => {
                 let certificates = certificates.clone();
-                let limits = session_factory.limits();
+                let config = session_factory.session_config(is_from_outside);
                 let links = session_factory.links();
                 tokio::task::spawn_local(async move {
                     match certificates.accept(stream).await {
                         TlsAccept::Secure(channel) => {
                             let (reader, writer) = transport::lines(channel);
-                            Session::start(peer, reader, writer, limits.session, links);
+                            Session::start(peer, reader, writer, config, links);
                         }
                         TlsAccept::NotTls(stream) => {
                             let text = "this port speaks TLS: try `openssl s_client -quiet -connect HOST:PORT`";

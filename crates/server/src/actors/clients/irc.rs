@@ -83,8 +83,8 @@ impl IrcListener {
         let (requests, reader) = pipe(PIPE_BYTES);
         let (writer, replies) = pipe(PIPE_BYTES);
         let near = tokio::io::join(replies, requests);
-        let user =
-            Session::start_for_gateway(peer, reader, writer, session_factory.limits().session, session_factory.links());
+        let config = session_factory.session_config(session_factory.is_from_outside(peer.address));
+        let user = Session::start_for_gateway(peer, reader, writer, config, session_factory.links());
         let replica = ClientOptions::new(vec!["this replica".to_owned()]);
         self.translate(channel, &user, replica, ClientExtras::default().over(Box::new(near))).await;
     }

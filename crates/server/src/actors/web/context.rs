@@ -1,16 +1,17 @@
 //! Makes requests of the line protocol on behalf of an HTTP request.
 
+use std::borrow::Cow;
 use std::cell::{OnceCell, RefCell};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use chat::limits::KEYS_PER_ACCOUNT_MAX;
-use chat::{AccountId, Arrival, Key, Millis, Name, Reading, Refusal, RetryCode};
+use chat::{AccountId, Arrival, ErrCode, Key, Millis, Name, Reading, Refusal, RetryCode};
 use hyper::body::Incoming;
 use plainsong_replica::replica::fair_use::user::User;
-use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::limits::pace::RateDecision;
+use plainsong_replica::session::{SessionConfig, Standing};
 use tokio::sync::Mutex;
 use tokio::time::{sleep_until, timeout};
 use xxhash_rust::xxh3::xxh3_64;
@@ -18,7 +19,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::HttpListener;
 use super::body::arrive;
 use super::memory::{BodyMemory, SharedBodies};
-use super::origin::RequestOrigin;
+use super::origin::{RequestOrigin, WebClient};
 use super::relay::MonitorSession;
 use super::session_pipe::SessionPipe;
 use crate::actors::links::relay_lines::LogProgress;
@@ -87,7 +88,7 @@ pub(super) enum PostSession {
 pub(super) struct PostContext<'a> {
     pub(super) listener: &'a HttpListener,
     pub(super) client: IpAddr,
-    pub(super) config: &'a SessionConfig,
+    pub(super) config: Cow<'a, SessionConfig>,
     sender: Sender,
     /// What the login has found out about the sender's integration key.
     accepted: OnceCell<AcceptedKey>,
@@ -96,8 +97,15 @@ pub(super) struct PostContext<'a> {
 }
 
 impl<'a> PostContext<'a> {
-    pub(super) fn new(listener: &'a HttpListener, client: IpAddr, config: &'a SessionConfig, sender: Sender) -> Self {
-        Self { listener, client, config, sender, accepted: OnceCell::new(), is_begun: false }
+    pub(super) fn new(
+        listener: &'a HttpListener,
+        client: WebClient,
+        config: &'a SessionConfig,
+        sender: Sender,
+    ) -> Self {
+        let stricter = client.is_from_outside.then(|| config.for_stranger()).flatten();
+        let config = stricter.map_or(Cow::Borrowed(config), Cow::Owned);
+        Self { listener, client: client.address, config, sender, accepted: OnceCell::new(), is_begun: false }
     }
 
     /// Records what a successful login has found out about an integration key.
@@ -145,7 +153,7 @@ impl<'a> PostContext<'a> {
     /// Opens a session and logs in as the sender.
     pub(super) async fn log_in(&self) -> Result<SessionPipe, RefusedPost> {
         let entering = async {
-            let mut session = SessionPipe::open(&self.listener.session_factory, self.client, self.config);
+            let mut session = SessionPipe::open(&self.listener.session_factory, self.client, &self.config);
             let entered = session.ask(&self.sender.login()).await.ok_or_else(|| self.late())??;
             self.finish_login(entered).map(|()| session)
         };
@@ -154,8 +162,18 @@ impl<'a> PostContext<'a> {
 
     /// Logs in like [`Self::log_in`], but at another replica if this one cannot serve.
     pub(super) async fn log_in_monitor(&self) -> Result<PostSession, RefusedPost> {
+        // Another replica does not learn that the sender is a stranger, so this one applies the rules for its login.
+        let is_stranger = self.config.standing == Standing::Stranger;
+        if is_stranger && self.sender.lacks_password() {
+            return Err(Refusal::stranger_without_password().into());
+        }
+        let hide_name = |refused: RefusedPost| {
+            let tells_of_account = refused.is_err(ErrCode::NoSuchUser) || refused.is_err(ErrCode::WrongPassword);
+            let has_name = matches!(self.sender, Sender::Account(_));
+            if is_stranger && has_name && tells_of_account { Refusal::login_failed().into() } else { refused }
+        };
         let mut session = MonitorSession::new(&self.listener.relay, self.client, self.sender.login());
-        let entered = session.ask(self.listener, self.config, None).await?;
+        let entered = session.ask(self.listener, &self.config, None).await.map_err(hide_name)?;
         self.finish_login(entered).map(|()| PostSession::Monitor(session))
     }
 
@@ -231,7 +249,7 @@ impl<'a> PostContext<'a> {
             PostSession::Local(pipe) => {
                 timeout(OUTCOME_MAX, self.store(pipe, line, retries)).await.map_err(|_| RefusedPost::unknown())?
             }
-            PostSession::Monitor(session) => session.ask(self.listener, self.config, Some(line)).await,
+            PostSession::Monitor(session) => session.ask(self.listener, &self.config, Some(line)).await,
         }
     }
 
@@ -260,7 +278,7 @@ impl<'a> PostContext<'a> {
         let recording = async {
             match session {
                 PostSession::Local(pipe) => pipe.ask(&line).await.is_some_and(|reply| reply.is_ok()),
-                PostSession::Monitor(session) => session.ask(self.listener, self.config, Some(&line)).await.is_ok(),
+                PostSession::Monitor(session) => session.ask(self.listener, &self.config, Some(&line)).await.is_ok(),
             }
         };
         if timeout(READING_MAX, recording).await.unwrap_or(false) {

@@ -4,7 +4,6 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::IpAddr;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -25,6 +24,7 @@ use tokio::time::timeout;
 use super::body::{discard_body, next_data, too_slow};
 use super::context::PostContext;
 use super::memory::BodyMemory;
+use super::origin::WebClient;
 use super::post::{addressed, is_multipart, random_key};
 use super::{HttpBody, HttpListener, whole};
 use crate::actors::threads::files::FileThreads;
@@ -48,7 +48,7 @@ pub(super) const SANDBOX: HeaderValue = HeaderValue::from_static("default-src 'n
 /// Handles a `POST` that uploads a file: stores the file, and sends `to` a message with the file attached.
 pub(super) async fn receive(
     listener: &HttpListener,
-    client: IpAddr,
+    client: WebClient,
     to: Result<Name, BadName>,
     request: Request<Incoming>,
 ) -> Response<Bytes> {
@@ -60,7 +60,7 @@ pub(super) async fn receive(
 
 async fn take(
     listener: &HttpListener,
-    client: IpAddr,
+    client: WebClient,
     to: Result<Name, BadName>,
     head: &Parts,
     body: &mut Incoming,
@@ -192,7 +192,12 @@ fn refused_by_disk(error: StorageError) -> RefusedPost {
 
 /// Answers `GET /files/ID` with the file attached to message `id`, if the requesting account can see that message. That leaves out the
 /// file's preview. With `?preview`, it answers with only that, if there is one that belongs to the file.
-pub(super) async fn show(listener: &HttpListener, client: IpAddr, id: MessageId, head: &Parts) -> Response<HttpBody> {
+pub(super) async fn show(
+    listener: &HttpListener,
+    client: WebClient,
+    id: MessageId,
+    head: &Parts,
+) -> Response<HttpBody> {
     let query = PostParameters::parse(head.uri.query());
     let config = listener.session_factory.limits().session;
     let finding = async {

@@ -56,7 +56,7 @@ use tokio::time::timeout;
 use self::bounded::{BoundedStream, HttpBudget};
 use self::certificates::{Certificates, TlsAccept};
 use self::channel::{Channel, socket};
-use self::origin::RequestOrigin;
+use self::origin::{RequestOrigin, WebClient};
 pub use self::post::random_key;
 use self::relay::Relay;
 use super::messages::ConditionRequest;
@@ -73,11 +73,12 @@ use crate::http::posts::query::PostParameters;
 use crate::http::posts::submission::PostKind;
 use crate::http::proxies::{FORWARDED_FOR, Network, client, is_listed};
 use crate::http::route::{NoRoute, Route, is_enqueue, route};
-use crate::http::{complete, metrics, raw_response, text, upgrade};
+use crate::http::{complete, metrics, raw_response, strangers, text, upgrade};
 use crate::mounts::backup_age;
 use plainsong_consensus::ReplicaId;
 use plainsong_replica::replica::cluster::health::ReplicaHealth;
 use plainsong_replica::replica::cluster::members::MemberDirectory;
+use plainsong_replica::session::Standing;
 use plainsong_storage::DiskUsage;
 use plainsong_web::Asset;
 use plainsong_web::origins::Origins;
@@ -107,8 +108,10 @@ pub struct WebSettings {
     pub origins: Vec<String>,
     /// The URL that leads to all hosts, if the config has one.
     pub common_url: Option<String>,
-    /// Whether people can create accounts by themselves, from `accounts.signup`.
-    pub is_signup_open: bool,
+    /// Whether nobody can sign up, from any address.
+    pub is_signup_closed: bool,
+    /// Whether this replica's `web_url`, or one of `web.origins`, is public.
+    pub is_public: bool,
     /// `login.name`, percent-encoded for a header.
     pub login_name: Option<String>,
     /// The trusted proxies, from `web.proxies`.
@@ -148,7 +151,7 @@ struct HttpConnection {
     peer: RefCell<Option<Peer>>,
     address: IpAddr,
     /// The client of the last request, which pays for the connection's time. Behind a proxy, that is not `address`.
-    client: Cell<IpAddr>,
+    client: Cell<WebClient>,
     /// Why the connection was refused, if it was. It then gets one response: that of `/health`, or this refusal.
     refused: Option<ConnectionRefusal>,
     /// The address of this end.
@@ -240,7 +243,8 @@ pub async fn serve(
     }
     let refused = peer.as_ref().err().copied();
     let becomes_web_socket = Cell::new(false);
-    let client = Cell::new(address);
+    let is_from_outside = listener.settings.is_public || listener.session_factory.is_from_outside(address);
+    let client = Cell::new(WebClient { address, is_from_outside });
     let peer = RefCell::new(peer.ok());
     let http_connection =
         HttpConnection { listener, address, client, refused, here, peer, becomes_web_socket, descriptor, prelude };
@@ -257,7 +261,7 @@ pub async fn serve(
         let parts = budget.run(connection.without_shutdown()).await.map_err(io::Error::other)?;
         io::Result::Ok((parts.io.into_inner().finish().await?, parts.read_buf))
     };
-    match turns::in_passes(|| http_connection.client.get().into(), "an HTTP request", Box::pin(serving)).await {
+    match turns::in_passes(|| http_connection.client.get().address.into(), "an HTTP request", Box::pin(serving)).await {
         Ok((channel, input)) => http_connection.end(channel, &input).await,
         Err(error) => log::debug!("a web connection from {address} ends: {error}"),
     }
@@ -277,13 +281,15 @@ impl HttpConnection {
             return;
         }
         socket(&mut channel).user = peer.address.into();
-        let config = self.listener.session_factory.limits().session;
+        let config = self.listener.session_factory.session_config(self.client.get().is_from_outside);
         let (reader, writer) = transport::web_socket(channel, input, config.line_bytes);
         Session::start(peer, reader, writer, config, self.listener.session_factory.links());
     }
 
     async fn answer(&self, request: Request<Incoming>) -> Response<HttpBody> {
-        let client = self.client(request.headers());
+        // A proxy may use the connection for many clients, and need not mark each request.
+        let is_from_outside = self.client.get().is_from_outside || strangers::is_forwarded(request.headers());
+        let client = WebClient { address: self.client(request.headers()), is_from_outside };
         self.client.set(client);
         let route = route(request.method(), request.uri().path());
         // A page of another replica may read the answer.
@@ -307,7 +313,7 @@ impl HttpConnection {
         response
     }
 
-    async fn follow(&self, route: Route, client: IpAddr, request: Request<Incoming>) -> Response<HttpBody> {
+    async fn follow(&self, route: Route, client: WebClient, request: Request<Incoming>) -> Response<HttpBody> {
         if let Some(why) = self.refused.filter(|_| route != Route::Health) {
             return refusal(&request, StatusCode::SERVICE_UNAVAILABLE, why.text()).map(whole);
         }
@@ -316,9 +322,9 @@ impl HttpConnection {
             RequestOrigin::new(client, self.descriptor, self.prelude.get(), &mut self.listener.arrivals.borrow_mut())
         };
         let response = match route {
-            Route::File(file) => self.file(file, request.uri().query(), headers),
+            Route::File(file) => self.file(file, client, request.uri().query(), headers),
             Route::Metrics
-                if let Err(why) = self.listener.settings.readers.check_access(self.asked(client, headers)) =>
+                if let Err(why) = self.listener.settings.readers.check_access(self.asked(client.address, headers)) =>
             {
                 text(StatusCode::FORBIDDEN, why)
             }
@@ -340,7 +346,7 @@ impl HttpConnection {
                 let why = "this origin is not allowed; add it to `web.origins` in config.yaml";
                 refusal(&request, StatusCode::FORBIDDEN, why)
             }
-            _ if route.has_session() && !self.try_admit_client(client) => {
+            _ if route.has_session() && !self.try_admit_client(client.address) => {
                 refusal(&request, StatusCode::SERVICE_UNAVAILABLE, ConnectionRefusal::FullForAddress.text())
             }
             Route::Lines => {
@@ -348,7 +354,7 @@ impl HttpConnection {
                 if response.status() == StatusCode::SWITCHING_PROTOCOLS {
                     self.becomes_web_socket.set(true);
                     if let Some(peer) = self.peer.borrow_mut().as_mut() {
-                        peer.address = client;
+                        peer.address = client.address;
                     }
                 }
                 response
@@ -433,7 +439,13 @@ impl HttpConnection {
         headers.get_all(ORIGIN).iter().all(|origin| origin.to_str().is_ok_and(|origin| allowed.allows(origin)))
     }
 
-    fn file(&self, file: &'static Asset, query: Option<&str>, headers: &HeaderMap) -> Response<Bytes> {
+    fn file(
+        &self,
+        file: &'static Asset,
+        client: WebClient,
+        query: Option<&str>,
+        headers: &HeaderMap,
+    ) -> Response<Bytes> {
         let host = headers.get(HOST).map(|host| host.to_str().unwrap_or_default());
         if let Some(host) = host.filter(|host| !self.listener.allowed().allows_host(host)) {
             let own = self.listener.own_url();
@@ -443,7 +455,9 @@ impl HttpConnection {
         }
         let settings = &self.listener.settings;
         let response = file.respond(query, headers, self.listener.directory.borrow().web_urls(), &settings.origins);
-        let response = plainsong_web::with_signup(response, settings.is_signup_open);
+        let standing = self.listener.session_factory.session_config(client.is_from_outside).standing;
+        let can_sign_up = !settings.is_signup_closed && standing != Standing::Stranger;
+        let response = plainsong_web::with_signup(response, can_sign_up);
         let response = plainsong_web::with_login(response, settings.login_name.as_deref());
         plainsong_web::with_common_url(response, settings.common_url.as_deref())
     }

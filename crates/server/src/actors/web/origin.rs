@@ -9,17 +9,26 @@ use plainsong_platform::tcp;
 
 use crate::http::posts::arrival::{ArrivalClock, Prelude, Received};
 
+/// Who has sent an HTTP request.
+#[derive(Clone, Copy)]
+pub(super) struct WebClient {
+    /// The client's address, also behind a proxy.
+    pub address: IpAddr,
+    /// Whether the request may come from the internet, by [`crate::http::strangers`].
+    pub is_from_outside: bool,
+}
+
 /// The client and the connection of one request. It must not outlive that connection.
 #[derive(Clone, Copy)]
 pub(super) struct RequestOrigin {
-    pub client: IpAddr,
+    pub client: WebClient,
     socket: RawFd,
     received: Received,
 }
 
 impl RequestOrigin {
     /// Dates a request whose head has just been read.
-    pub fn new(client: IpAddr, socket: RawFd, prelude: Prelude, clock: &mut ArrivalClock) -> Self {
+    pub fn new(client: WebClient, socket: RawFd, prelude: Prelude, clock: &mut ArrivalClock) -> Self {
         let age = tcp::input(socket).unwrap_or_default().age;
         Self { client, socket, received: clock.receive(prelude, age, Instant::now()) }
     }

@@ -2,7 +2,6 @@
 //!
 //! The URL of a ping and the body of an event contain a key or a ticket, so neither may ever be logged.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::SystemTime;
 
@@ -18,7 +17,7 @@ use super::HttpListener;
 use super::body::{BODY_MAX, arrive, discard_body, next_data};
 use super::context::PostContext;
 use super::memory::BodyMemory;
-use super::origin::RequestOrigin;
+use super::origin::{RequestOrigin, WebClient};
 use super::post::{addressed, random_key};
 use crate::http::paging::calendar;
 use crate::http::paging::pagerduty::{self, Event};
@@ -55,7 +54,7 @@ async fn process_event(
     let text_bytes = text_bytes_max(config.line_bytes);
     let state = &listener.posts;
     // The credentials are in the body, so the client's address is charged for its memory and for the first pass over it.
-    let address = User::from(origin.client);
+    let address = User::from(origin.client.address);
     let reading = BodyMemory::lend(&state.bodies, address, async |memory| {
         let body = Arc::new(arrive(body, memory, pagerduty::BODY_BYTES_MAX).await?);
         let key = state.parse(address, Arc::clone(&body), pagerduty::routing_key).await?;
@@ -140,7 +139,7 @@ async fn read_job_output(posting: &PostContext<'_>, body: &mut Incoming) -> Resu
 /// Answers `GET /rooms/ROOM/oncall.ics` and `GET /users/NAME/oncall.ics` in iCalendar format.
 pub(super) async fn show_calendar(
     listener: &HttpListener,
-    client: IpAddr,
+    client: WebClient,
     room: Result<Name, BadName>,
     head: &Parts,
 ) -> Response<Bytes> {

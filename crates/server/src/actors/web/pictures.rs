@@ -1,7 +1,5 @@
 //! Serves `GET`, `PUT` and `DELETE` at `/users/NAME/picture`.
 
-use std::net::IpAddr;
-
 use bytes::Bytes;
 use chat::limits::{LINE_BYTES_MIN, PICTURE_BYTES_MAX};
 use chat::{BadName, DataLine, ErrCode, Name, Picture, PictureChange, Refusal};
@@ -16,6 +14,7 @@ use super::body::{arrive, discard_body};
 use super::context::{PostContext, PostSession};
 use super::files::SANDBOX;
 use super::memory::BodyMemory;
+use super::origin::WebClient;
 use super::post::{addressed, random_key};
 use super::session_pipe::SessionPipe;
 use crate::http::image::check_size;
@@ -28,7 +27,7 @@ const LINE_BYTES: usize = Picture::PRINTED_BYTES_MAX + LINE_BYTES_MIN;
 
 pub(super) async fn serve(
     listener: &HttpListener,
-    client: IpAddr,
+    client: WebClient,
     name: Result<Name, BadName>,
     request: Request<Incoming>,
 ) -> Response<Bytes> {
@@ -40,7 +39,7 @@ pub(super) async fn serve(
 
 async fn answer(
     listener: &HttpListener,
-    client: IpAddr,
+    client: WebClient,
     name: Result<Name, BadName>,
     head: &Parts,
     body: &mut Incoming,

@@ -24,6 +24,11 @@ impl Sender {
         Ok(Self::Key(KeyLogin { purpose, chat: Some(chat.clone()), key }))
     }
 
+    /// Returns whether the sender has named an account, and nothing that proves it.
+    pub fn lacks_password(&self) -> bool {
+        matches!(self, Self::Account(credentials) if credentials.password.is_empty())
+    }
+
     /// Returns the request line that proves the sender to a session.
     pub fn login(&self) -> String {
         match self {

@@ -96,7 +96,7 @@ export class Login {
       if (code === 'NO_SUCH_USER' && talk.tab.get('of') === login.name) talk.tab.clear();
       if (code === 'NO_SUCH_USER' && talk.keep.get('name') === login.name) deleteUnsent(talk.keep);
       const isNew = login.op === 'create';
-      const closed = 'Sign-up is closed here. Ask an admin for an invitation link, or the operator of this server for an account.';
+      const closed = 'Sign-up is closed here. Ask an admin for an invitation link, or the operator of this server for an account (see accounts.signup).';
       /** @type {Texts} */
       const own = { FORBIDDEN: isNew ? closed : login.isKnown ? SIGNED_OUT_SUSPENDED : SUSPENDED };
       if (!isNew && !isTicket(login.secret) && !talk.shell.isSignUpClosed) own.NO_SUCH_USER = 'No account has this name. Sign up creates it.';
