@@ -202,6 +202,7 @@ pub(crate) fn apply_operator_change<S: Storage>(
             create(storage, account)
         }
         (AccountChange::EndRoom, _) => Ok(entry.end(storage, &Name::operator(), &room(storage, name)?)?),
+        (AccountChange::MakePrivate, _) => Ok(entry.make_private(storage, room(storage, name)?)?),
         (AccountChange::Owner(owner), _) => {
             entry.admit_if_abandoned(storage, name, owner)?;
             entry.appoint_owner(storage, &Name::operator(), name, owner)

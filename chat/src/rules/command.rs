@@ -25,6 +25,7 @@
 //! operator|@k|13|bob|$argon2id$v=19$…  an operator gives bob another password; 1 makes an account, 4 closes one
 //! operator|@k|4|bob|12                an operator closes bob, unless that is no longer account 12
 //! operator|@k|20|#ops|owner|carol     an operator gives a room to carol
+//! operator|@k|20|#ops|access|closed   a restore makes a room private again
 //! operator|@k|8|52,57                 an operator erases these messages for everybody, all or none
 //! operator|erase|#ops|52,53           the same for one batch of the messages of a room or an account: see `erasure.rs`
 //! operator|import|9f86d0…|7|open|#ops  record 7 of an import: see `types/import.rs`

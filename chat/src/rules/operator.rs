@@ -244,6 +244,8 @@ pub enum AccountChange {
     Owner(Name),
     /// Deletes a room and its messages. Requires log format 1.
     EndRoom,
+    /// Makes a room private, even if it has no owner who could. A restore writes it. Requires log format 21.
+    MakePrivate,
     /// Suspends the account: nobody can log in to it, and it receives no direct messages, but it keeps its data. Requires log format 5.
     Suspend,
     /// Lifts a suspension. Requires log format 5.
@@ -256,6 +258,8 @@ pub enum AccountChange {
 const SUSPEND: &str = "suspend";
 const RESUME: &str = "resume";
 const ROLE: &str = "role";
+/// The setting of [`AccountChange::MakePrivate`], as an owner types it.
+const PRIVATE: &str = "access|closed";
 
 impl AccountChange {
     /// Writes the change for the log: the op of the matching client request, the name, and any password hash.
@@ -266,6 +270,7 @@ impl AccountChange {
             Self::Close => write!(out, "{DELETE}|{name}"),
             Self::CloseById(id) => write!(out, "{DELETE}|{name}|{id}"),
             Self::Owner(owner) => write!(out, "{SET}|{name}|owner|{owner}"),
+            Self::MakePrivate => write!(out, "{SET}|{name}|{PRIVATE}"),
             Self::EndRoom => write!(out, "{END}|{name}"),
             Self::Suspend => write!(out, "{SUSPEND}|{name}"),
             Self::Resume => write!(out, "{RESUME}|{name}"),
@@ -286,11 +291,14 @@ impl AccountChange {
             (RESUME, None) => Self::Resume,
             (ROLE, Some(role)) => Self::Admin([true, false].into_iter().find(|is_admin| role_word(*is_admin) == role)?),
             (END, None) => Self::EndRoom,
+            (SET, Some(PRIVATE)) => Self::MakePrivate,
             (SET, Some(setting)) => Self::Owner(Name::from_log(setting.strip_prefix("owner|")?).ok()?),
             _ => return None,
         };
         let name = match change {
-            Self::EndRoom | Self::Owner(_) => Name::either_from_log(name).ok().filter(Name::is_room)?,
+            Self::EndRoom | Self::Owner(_) | Self::MakePrivate => {
+                Name::either_from_log(name).ok().filter(Name::is_room)?
+            }
             _ => Name::from_log(name).ok()?,
         };
         Some((name, change))

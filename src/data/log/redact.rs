@@ -47,6 +47,7 @@ fn ends_with_secret(command: &Command) -> bool {
             | AccountChange::CloseById(_)
             | AccountChange::Owner(_)
             | AccountChange::EndRoom
+            | AccountChange::MakePrivate
             | AccountChange::Suspend
             | AccountChange::Admin(_)
             | AccountChange::Resume => false,

@@ -18,7 +18,7 @@ use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
 use crate::{
     AccountId, Choice, Departure, Effect, ErrCode, EventKind, Feature, Level, MemberRecord, MessageId, Millis, Name,
-    OkLine, Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER,
+    OPERATOR, OkLine, Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER,
     split_field,
 };
 
@@ -248,6 +248,13 @@ impl ApplyContext<'_> {
         self.store_room(storage, &room)?;
         self.effects.push(Effect::Event(self.event(name, EventKind::Owner, by, owner.as_str())));
         Ok(Outcome::RoomSet)
+    }
+
+    /// Makes a room private on behalf of the operator, with the effect that its owner's request has.
+    pub fn make_private<S: Storage>(&mut self, storage: &mut S, room: Room) -> Result<Outcome, S::Error> {
+        let operator = Principal { name: Name::operator(), id: OPERATOR };
+        let plan = Plan::Set(Room { open: false, ..room }, EventKind::Access, access_word(false).into());
+        self.change(storage, &operator, plan)
     }
 
     /// Adds the account to the room if that has no members. Nobody else could let it into an abandoned private room.

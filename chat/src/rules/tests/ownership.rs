@@ -128,3 +128,13 @@ fn a_message_does_not_mention_an_account_that_blocks_its_sender() {
         assert_eq!(*facts, mentioned.into_iter().map(|id| Fact::Mentioned(AccountId(id))).collect::<Vec<_>>());
     }
 }
+
+#[test]
+fn a_restore_makes_a_room_private_although_its_owner_is_suspended() {
+    let mut world = world(Feature::RestoredPrivacy.format());
+    play(&mut world, &["operator|@a|suspend|cron", "operator|@b|20|#ops|access|closed"]);
+    assert!(world.say("ann#3|14|#ops").starts_with("err|FORBIDDEN"));
+    assert_eq!(owner(&world), "cron");
+    assert!(world.say("operator|@c|20|#gone|access|closed").starts_with("err|NO_SUCH_ROOM"));
+    assert_eq!(Command::parse("operator|@d|20|#ops|access|open"), None);
+}

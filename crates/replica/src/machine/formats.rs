@@ -19,7 +19,7 @@
 
 use std::sync::OnceLock;
 
-use chat::{Command, FLOOR_FORMAT, Feature, NEWEST_FORMAT};
+use chat::{AccountChange, Command, FLOOR_FORMAT, Feature, NEWEST_FORMAT};
 use plainsong_consensus::Format;
 
 /// The oldest format at which a cluster serves. Every replica that passes the handshake reads it.
@@ -44,6 +44,7 @@ pub const fn format_of(feature: Feature) -> Format {
 fn required_feature(command: &Command) -> Option<Feature> {
     match command {
         Command::Change { change, .. } => change.feature(),
+        Command::Operator { change: AccountChange::MakePrivate, .. } => Some(Feature::RestoredPrivacy),
         _ => None,
     }
 }

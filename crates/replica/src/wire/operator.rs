@@ -298,6 +298,7 @@ impl OperatorRequest {
                 AccountChange::Password(_) => format!("set another password for the account {name}"),
                 AccountChange::Close | AccountChange::CloseById(_) => format!("close the account {name}"),
                 AccountChange::Owner(owner) => format!("give the room {name} to {owner}"),
+                AccountChange::MakePrivate => format!("make the room {name} private"),
                 AccountChange::EndRoom => format!("end the room {name}"),
                 AccountChange::Suspend => format!("suspend the account {name}"),
                 AccountChange::Resume => format!("resume the account {name}"),
