@@ -82,8 +82,8 @@ pub use set_aside::release_set_aside;
 pub use snapshot::{IncomingSnapshot, OutgoingSnapshot};
 pub use space::DiskUsage;
 pub use state::{
-    Difference, NamesReader, NamesView, Prefetcher, SEARCH_CANDIDATES_MAX, SearchCandidates, SearchIndex, StateStore,
-    StateView, StoredMessage, verify_index,
+    Difference, Item, ItemKind, NamesReader, NamesView, Prefetcher, SEARCH_CANDIDATES_MAX, SearchCandidates,
+    SearchIndex, StateStore, StateView, StoredMessage, fingerprint, verify_index,
 };
 
 /// A replica's opened data directory, with its log and its state, ready for use.

@@ -83,14 +83,14 @@ impl RowsDigest {
     }
 }
 
-struct ComparedState<'a> {
+pub(super) struct ComparedState<'a> {
     state: &'a StateStore,
     /// The ids of the accounts and rooms that are not deleted.
     living: BTreeSet<u64>,
 }
 
 impl<'a> ComparedState<'a> {
-    fn new(state: &'a StateStore) -> Result<Self, StorageError> {
+    pub fn new(state: &'a StateStore) -> Result<Self, StorageError> {
         let living = numbers(&state.conn, "SELECT id FROM accounts WHERE living IN (1, 2)", [])?;
         Ok(Self { state, living: living.into_iter().map(|[id]| id).collect() })
     }
@@ -146,7 +146,7 @@ impl<'a> ComparedState<'a> {
         Ok(digest)
     }
 
-    fn awaits_deletion(&self, table: &Description, row: &Row<'_>) -> Result<bool, StorageError> {
+    pub fn awaits_deletion(&self, table: &Description, row: &Row<'_>) -> Result<bool, StorageError> {
         for deletion in table.deletions {
             let is_reachable = match *deletion {
                 Deletion::Purged(column) => {

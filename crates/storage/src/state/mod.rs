@@ -18,6 +18,7 @@ mod chat;
 mod compare;
 #[cfg(test)]
 mod damage_tests;
+mod items;
 mod names;
 mod prefetch;
 mod recent;
@@ -53,6 +54,7 @@ use recent::room_cache::RoomCache;
 use recent::write_buffer::WriteBuffer;
 
 pub use compare::Difference;
+pub use items::{Item, ItemKind, fingerprint};
 pub use names::{NamesReader, NamesView};
 pub use prefetch::Prefetcher;
 pub(super) use rewrite::clean_copy_if_required;

@@ -11,9 +11,9 @@ use crate::state::tables::catalog::CHOICES;
 use crate::state::tables::rows::damaged;
 
 /// The `choices.kind` of a notification level. The row's `value` is the level.
-const LEVEL: u64 = 1;
+pub(in crate::state) const LEVEL: u64 = 1;
 
-const BLOCKED: u64 = 2;
+pub(in crate::state) const BLOCKED: u64 = 2;
 
 const OFFERED: u64 = 3;
 

@@ -63,7 +63,7 @@ pub(super) fn encode_plans(room: AccountId, duty: &Duty) -> ([u64; 3], [String; 
     ([room.0, *version, backup.unwrap_or_default().0], [notices, print_maintenance(&duty.planned)])
 }
 
-fn read_maintenance(text: &str) -> Option<Vec<Maintenance>> {
+pub(in crate::state) fn read_maintenance(text: &str) -> Option<Vec<Maintenance>> {
     split(text, |[by, since, until]| Maintenance { by: AccountId(by), since: Millis(since), until: Millis(until) })
 }
 

@@ -64,7 +64,7 @@ pub(super) fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
     }
 }
 
-pub(super) fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> Option<Fact> {
+pub(in crate::state) fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> Option<Fact> {
     match kind {
         REPLIED => Some(Fact::Replied(MessageId(number))),
         BROADCAST => Some(Fact::Broadcast),

@@ -13,7 +13,7 @@ use crate::state::tables::rows::damaged;
 /// The `rooms` of a welcome link, which tell it from a reset link.
 const WELCOME: &str = "welcome";
 /// The `rooms` of the link for the first admin, which tell it from an invitation.
-const FIRST_ADMIN: &str = "admin";
+pub(in crate::state) const FIRST_ADMIN: &str = "admin";
 
 /// Converts a row into a link. An invitation has 0 as its `reset_account`, and spaces separate the ids of its `rooms`.
 fn link([id, creator, expires, uses_left, revoked, reset_account]: [u64; 6], [hash, rooms]: [&str; 2]) -> Option<Link> {
