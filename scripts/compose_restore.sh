@@ -5,7 +5,7 @@
 # Usage:   scripts/compose_restore.sh [--yes] [--ignore-newer] [NAME]
 #
 #   NAME            a backup in that folder; by default that with the newest entry, if all are of one cluster
-#   --ignore-newer  go on although a replica has messages or changes to accounts that the backup lacks
+#   --ignore-newer  go on although a replica has messages or other changes that the backup lacks
 #   --yes           do not ask
 set -euo pipefail
 cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."

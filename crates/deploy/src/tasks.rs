@@ -3,6 +3,7 @@
 //!
 //! Even this machine runs them in a process of their own, because they act as the user that owns the data.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -19,8 +20,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::backup::{before_upgrade, fetch};
 use crate::releases::Release;
-use crate::restore::approval::{Contents, Holding};
+use crate::restore::approval::{Contents, Examined};
 use crate::restore::choice::{self, Candidate};
+use crate::restore::history::EntryId;
 use crate::restore::inventory::LogEnd;
 use crate::restore::replica::{self, UNFINISHED_FILE};
 use crate::restore::transfer;
@@ -35,12 +37,15 @@ pub(crate) enum Task {
     Find(PathBuf),
     /// Verify and read this backup: `Contents`.
     Verify(Candidate),
-    /// Look into this data directory, to compare it with this backup: `Holding`.
+    /// Look into this data directory, to compare it with this backup: `Examined`.
     Examine(PathBuf, Candidate),
+    /// Say whether the log of this backup is known to have this entry: `bool`.
+    HasEntry(PathBuf, EntryId),
     /// Set the files in this data directory aside, for the backup with this end: `Vec<PathBuf>`.
     SetAside(PathBuf, LogEnd),
-    /// Become a new cluster, with the installed config. The files of a backup that the host does not have follow the task: `Vec<PathBuf>`.
-    Restore(Candidate),
+    /// Become a new cluster, with the installed config, in which these rooms are private. The files of a backup that the host does not
+    /// have follow the task: `Vec<PathBuf>`.
+    Restore(Candidate, BTreeSet<String>),
     /// Say where the replica's log ends: `Option<LogEnd>`.
     Measure,
     /// Take a backup, and send its files after the result: `()`.
@@ -104,7 +109,7 @@ impl<'a> Worker<'a> {
 fn send_task(task: &Task, mut input: impl Write) -> io::Result<()> {
     writeln!(input, "{}", serde_json::to_string(task)?)?;
     match task {
-        Task::Restore(backup) if backup.host.is_none() => {
+        Task::Restore(backup, _) if backup.host.is_none() => {
             transfer::send(&backup.path, &mut input, &mut ProgressLine::callback("sending the backup", "MiB", 20))
         }
         _ => Ok(()),
@@ -151,15 +156,16 @@ pub(crate) fn serve(id: u16) -> Result<(), Failure> {
         Task::Verify(backup) => print_result(&Contents::verify(&backup)?),
         Task::Examine(dir, backup) => {
             owner::write_as_owner(&dir)?;
-            print_result(&Holding::of(&dir, &backup))
+            print_result(&Examined::of(&dir, &backup))
         }
+        Task::HasEntry(backup, entry) => print_result(&entry.is_in(&backup)),
         Task::SetAside(dir, end) => {
             owner::write_as_owner(&dir)?;
             // A new host has no config yet, and no archive.
             let archive = Config::load(file).ok().and_then(|config| config.archive_dir(id));
             print_result(&replica::set_aside(&dir, archive.as_deref(), id, end)?)
         }
-        Task::Restore(backup) => print_result(&restore(&backup, id, &as_replica()?, &mut input)?),
+        Task::Restore(backup, rooms) => print_result(&restore(&backup, &rooms, id, &as_replica()?, &mut input)?),
         Task::Measure => print_result(&Extent::of(&as_replica()?.replica_dir(id))?.map(LogEnd::from)),
         Task::Send => {
             let (_scratch, backup) = fetch::take_to_send(file, &as_replica()?, id)?;
@@ -171,7 +177,13 @@ pub(crate) fn serve(id: u16) -> Result<(), Failure> {
     }
 }
 
-fn restore(backup: &Candidate, id: u16, config: &Config, input: &mut impl BufRead) -> Result<Vec<PathBuf>, Failure> {
+fn restore(
+    backup: &Candidate,
+    private_rooms: &BTreeSet<String>,
+    id: u16,
+    config: &Config,
+    input: &mut impl BufRead,
+) -> Result<Vec<PathBuf>, Failure> {
     let mut received = None;
     if backup.host.is_none() {
         fs::create_dir_all(&config.data_dir)?;
@@ -179,8 +191,8 @@ fn restore(backup: &Candidate, id: u16, config: &Config, input: &mut impl BufRea
         transfer::receive(input, folder, &mut |_, _| {})?;
         plainsong_storage::check_backup(folder)?;
     }
-    let folders =
-        replica::found_cluster(received.as_ref().map_or(&*backup.path, ScratchDir::path), backup.end, id, config)?;
+    let path = received.as_ref().map_or(&*backup.path, ScratchDir::path);
+    let folders = replica::found_cluster(path, backup.end, private_rooms, id, config)?;
     fs::write(config.replica_dir(id).join(UNFINISHED_FILE), backup.identity())?;
     Ok(folders)
 }

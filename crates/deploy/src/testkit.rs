@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 
 use plainsong_command::shell::Shell;
 use plainsong_command::shell::template::ReplicaLocation;
-use plainsong_consensus::{Batch, Body, ClusterId, Entry, Format, Founding, Index, Mode, ReplicaId, Term};
+use plainsong_consensus::{
+    Batch, Body, ClusterId, Entry, Format, Founding, FoundingState, Index, Mode, ReplicaId, Term,
+};
 use plainsong_replica::machine::apply;
 use plainsong_server::config::{Config, ReplicaConfig};
 use tempfile::TempDir;
@@ -29,7 +31,8 @@ pub fn store(dir: &Path, cluster: u64, commands: &[&str]) {
         apply(&mut opened.state, entry, &mut Vec::new()).expect("it applies");
     }
     opened.state.commit().expect("committed");
-    opened.log.write(&[Batch { append, ..Batch::default() }]).expect("written");
+    let founding = Some(FoundingState::Sealed);
+    opened.log.write(&[Batch { founding, append, ..Batch::default() }]).expect("written");
 }
 
 /// Adds a command to the log in `dir`, without applying it.

@@ -6,6 +6,7 @@ pub mod data_directories;
 pub mod disaster;
 pub mod disks;
 pub mod forgetting;
+pub mod restore_guard;
 pub mod restore_runs;
 pub mod restores;
 pub mod search_index;

@@ -1,6 +1,7 @@
 //! The steps of a restore before it changes any data: it checks the backup, shows what would be undone, asks, stops the replicas, and looks
 //! at them once more.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,8 +13,10 @@ use plainsong_storage::{StorageError, check_backup, lost_files_of_backup, uses_o
 use serde::{Deserialize, Serialize};
 
 use super::choice::{Candidate, RECOVER_ADVICE};
+use super::history::{EntryId, History};
 use super::inventory::{Inventory, LogEnd};
 use super::losses::{Kind, Losses};
+use super::private_rooms::PrivateRooms;
 use super::replica::UNFINISHED_FILE;
 use super::settings::SavedSettings;
 use crate::backup::missing;
@@ -42,23 +45,44 @@ impl Contents {
 
 /// What a data directory holds.
 #[derive(Deserialize, Serialize)]
-pub(crate) enum Holding {
+enum Holding {
     Nothing,
-    Data(Inventory),
+    Data(Box<Inventory>),
     /// Damaged files do not stop a restore, because they are a reason for one.
     Unreadable(String),
     /// The data of the backup, from a restore that was interrupted.
     Restored,
 }
 
-impl Holding {
+/// The result of a look at one replica.
+#[derive(Deserialize, Serialize)]
+pub(crate) struct Examined {
+    holding: Holding,
+    private_rooms: Vec<PrivateRooms>,
+}
+
+impl Examined {
     /// Looks into a data directory on this machine.
     pub fn of(dir: &Path, backup: &Candidate) -> Self {
+        let holding = Holding::of(dir, backup);
+        let inventory = if let Holding::Data(inventory) = &holding { Some(&**inventory) } else { None };
+        Self { private_rooms: PrivateRooms::in_directory(dir, inventory, backup.end), holding }
+    }
+
+    /// Adds the private rooms of replicas that the restore does not examine.
+    pub fn with(mut self, others: impl IntoIterator<Item = PrivateRooms>) -> Self {
+        self.private_rooms.extend(others);
+        self
+    }
+}
+
+impl Holding {
+    fn of(dir: &Path, backup: &Candidate) -> Self {
         if std::fs::read_to_string(dir.join(UNFINISHED_FILE)).is_ok_and(|identity| identity == backup.identity()) {
             return Self::Restored;
         }
         match Inventory::of(dir, backup.end) {
-            Ok(inventory) => inventory.map_or(Self::Nothing, Self::Data),
+            Ok(inventory) => inventory.map(Box::new).map_or(Self::Nothing, Self::Data),
             Err(error) => Self::Unreadable(error.to_string()),
         }
     }
@@ -70,7 +94,9 @@ pub(crate) trait Site {
     fn names(&self) -> Vec<String>;
     fn verify(&self, backup: &Candidate) -> Result<Contents, Failure>;
     /// Looks at the replica at this position of [`Site::names`].
-    fn examine(&self, position: usize, backup: &Candidate) -> Result<Holding, Failure>;
+    fn examine(&self, position: usize, backup: &Candidate) -> Result<Examined, Failure>;
+    /// Returns whether the backup's log is known to have an entry.
+    fn has_entry(&self, backup: &Candidate, entry: EntryId) -> Result<bool, Failure>;
     /// Asks the operator.
     fn confirm(&self) -> Result<(), Failure>;
     /// Returns when no replica runs.
@@ -105,6 +131,8 @@ struct Survey {
     losses: Losses,
     /// The replicas that have those.
     holders: Vec<String>,
+    /// The rooms that are private on a replica, and public in the backup.
+    rooms_to_close: BTreeSet<String>,
     has_other_cluster: bool,
     is_restored: bool,
 }
@@ -117,14 +145,23 @@ impl Request<'_> {
         output::print(&format!("the backup is {}\n", self.backup.describe()))?;
         let Contents { settings, inventory, lost_files } = site.verify(self.backup).map_err(unchanged)?;
         let before = self.survey(site, &inventory).map_err(unchanged)?;
-        let report = |survey: Survey| Report { restored: count(&inventory), end: inventory.end, losses: survey.losses };
+        let report = |Survey { mut losses, rooms_to_close, .. }| {
+            // That change is made again.
+            losses.remove(Kind::MadePrivate);
+            Report { restored: count(&inventory), end: inventory.history.end, losses, rooms_to_close }
+        };
         if before.is_restored {
             output::print("an earlier run has restored it, and was interrupted\n")?;
-            return Ok((if self.is_dry_run { Next::End } else { Next::Start }, report(Survey::default())));
+            let done = Survey { losses: Losses::default(), ..before };
+            return Ok((if self.is_dry_run { Next::End } else { Next::Start }, report(done)));
         }
         output::print(&format!("  the backup has {}\n{}", describe(&inventory), before.lines))?;
         if !before.losses.is_empty() {
             output::print(&format!("a restore undoes what the backup lacks:\n{}", before.losses.describe()))?;
+        }
+        if !before.rooms_to_close.is_empty() {
+            let rooms = comma_separated(&before.rooms_to_close);
+            output::print(&format!("public in the backup, but a restore makes them private again: {rooms}\n"))?;
         }
         if !lost_files.is_empty() {
             output::print_stderr(&format!(
@@ -155,15 +192,28 @@ impl Request<'_> {
     fn survey(&self, site: &impl Site, backup: &Inventory) -> Result<Survey, Failure> {
         let days = self.config.limits.retention_days;
         let retention = (days > 0).then(|| Duration::from_hours(24 * u64::from(days)));
+        let end = backup.history.end;
+        let is_covered = |history: History| history.is_covered_by(end, |entry| site.has_entry(self.backup, entry));
+        let public = BTreeSet::from_iter(backup.rooms.values().filter(|room| !room.is_private).map(|room| &room.name));
         let mut survey = Survey::default();
         for (position, name) in site.names().into_iter().enumerate() {
-            let holds = match site.examine(position, self.backup)? {
+            let Examined { holding, private_rooms } = site.examine(position, self.backup)?;
+            for PrivateRooms { history, mut names } in private_rooms {
+                names.retain(|name| public.contains(name));
+                if !names.is_empty() && !history.map_or(Ok(false), is_covered)? {
+                    survey.rooms_to_close.extend(names);
+                }
+            }
+            let holds = match holding {
                 Holding::Nothing => "no data".to_owned(),
                 Holding::Unreadable(why) => format!("files that cannot be read, and may be newer: {why}"),
-                Holding::Restored => return Ok(Survey { is_restored: true, ..Survey::default() }),
+                Holding::Restored => return Ok(Survey { is_restored: true, ..survey }),
                 Holding::Data(inventory) => {
-                    let losses = Losses::between(&inventory, backup, retention);
-                    let is_other = inventory.end.origin != backup.end.origin;
+                    let losses = match is_covered(inventory.history)? {
+                        true => Losses::default(),
+                        false => Losses::between(&inventory, backup, retention),
+                    };
+                    let is_other = inventory.history.end.origin != end.origin;
                     if !losses.is_empty() {
                         survey.holders.push(name.clone());
                         survey.has_other_cluster |= is_other;
@@ -196,11 +246,13 @@ impl Request<'_> {
 
 fn count(inventory: &Inventory) -> String {
     let counted = |count: usize, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
-    format!("{} and {}", counted(inventory.accounts.len(), "account"), counted(inventory.messages.len(), "message"))
+    let messages = inventory.messages.iter().filter(|message| !message.is_automatic).count();
+    format!("{} and {}", counted(inventory.accounts.len(), "account"), counted(messages, "message"))
 }
 
 fn describe(inventory: &Inventory) -> String {
-    format!("{}, in {} entries up to {}", count(inventory), inventory.end.last, Millis(inventory.end.time))
+    let end = inventory.history.end;
+    format!("{}, in {} entries up to {}", count(inventory), end.last, Millis(end.time))
 }
 
 /// What has come back, and what that has undone.
@@ -208,19 +260,25 @@ pub(crate) struct Report {
     restored: String,
     end: LogEnd,
     losses: Losses,
+    /// The rooms that the new cluster must make private.
+    pub rooms_to_close: BTreeSet<String>,
 }
 
 impl Report {
     /// Returns the text for the end of a restore, in which the data went to the folders `set_aside`.
     pub fn text(&self, set_aside: &[String]) -> String {
         let undone = if self.losses.is_empty() {
-            "new passwords, suspensions, revocations and erasures since then are undone: repeat them, as docs/hosting/backups.md shows\n"
+            "any changes since then are undone: repeat those to accounts, keys and rooms, as docs/hosting/backups.md shows\n"
                 .to_owned()
         } else {
             format!("this is undone, so repeat what still matters:\n{}", self.losses.describe())
         };
+        let closed = match comma_separated(&self.rooms_to_close) {
+            rooms if rooms.is_empty() => rooms,
+            rooms => format!("private again, with the members that they have in the backup: {rooms}\n"),
+        };
         format!(
-            "restored {}, as of {}\n{}{undone}\
+            "restored {}, as of {}\n{}{closed}{undone}\
              invitations and reset links are revoked, and maintenance, acknowledgements and snoozes have ended: renew those that you need\n",
             self.restored,
             Millis(self.end.time),
@@ -262,15 +320,18 @@ mod tests {
             Ok(Contents { inventory: backup(), ..Contents::default() })
         }
 
-        fn examine(&self, position: usize, _: &Candidate) -> Result<Holding, Failure> {
-            if self.is_restored {
-                return Ok(Holding::Restored);
-            }
-            if position == 1 {
-                return Ok(Holding::Data(unchanged()));
-            }
+        fn examine(&self, position: usize, _: &Candidate) -> Result<Examined, Failure> {
             let is_stopped = self.steps.borrow().contains(&"stop");
-            Ok(Holding::Data(if is_stopped { &self.after } else { &self.before }.clone()))
+            let holding = match position {
+                _ if self.is_restored => Holding::Restored,
+                0 => Holding::Data(Box::new(if is_stopped { &self.after } else { &self.before }.clone())),
+                _ => Holding::Data(Box::new(unchanged())),
+            };
+            Ok(Examined { holding, private_rooms: Vec::new() })
+        }
+
+        fn has_entry(&self, _: &Candidate, _: EntryId) -> Result<bool, Failure> {
+            Ok(false)
         }
 
         fn confirm(&self) -> Result<(), Failure> {
@@ -325,6 +386,13 @@ mod tests {
     }
 
     #[test]
+    fn a_replica_that_is_behind_the_backup_has_nothing_new() {
+        let mut behind = erased();
+        behind.history.end.last = 8;
+        assert_eq!(approve("ours", [behind.clone(), behind], "").0, Ok(Next::Replace));
+    }
+
+    #[test]
     fn a_refusal_says_if_messages_would_be_lost() {
         let edited = || later(|replica| replica.messages[0].text = 8);
         let (next, _) = approve("ours", [edited(), edited()], "");
@@ -362,7 +430,8 @@ mod tests {
     fn the_report_names_what_is_undone_and_where_the_old_data_is() {
         let text = |replica: Inventory, set_aside: &[String]| {
             let losses = Losses::between(&replica, &backup(), None);
-            Report { restored: String::new(), end: backup().end, losses }.text(set_aside)
+            Report { restored: String::new(), end: backup().history.end, losses, rooms_to_close: BTreeSet::new() }
+                .text(set_aside)
         };
         let with_losses = text(erased(), &["old".to_owned()]);
         assert!(with_losses.contains("`forget`, in old\n") && with_losses.contains("erased messages: 2 (ann)"));

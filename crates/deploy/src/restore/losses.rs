@@ -1,14 +1,14 @@
-//! Decides what a restore would undo: the messages, accounts, passwords, suspensions, revocations and erasures that a replica has and the
-//! backup lacks. Pure.
+//! Decides what a restore would undo: each difference between the inventories of a replica and a backup that the replica has made. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chat::comma_separated;
+use plainsong_storage::{Item, ItemKind};
 
 use super::inventory::{Inventory, Message};
 
-/// The most accounts that are named for one kind of change.
+/// The most names that are shown for one kind of change. Monitors are all shown, because each needs its own repair.
 const NAMED_MAX: usize = 100;
 
 /// A kind of change that a restore undoes.
@@ -20,7 +20,14 @@ pub(crate) enum Kind {
     Deletion,
     Password,
     Suspension,
+    Resumption,
     Revocation,
+    Room,
+    RoomDeletion,
+    MadePrivate,
+    MadePublic,
+    /// An item is new or changed, or it was removed and that is no revocation.
+    Item(ItemKind),
 }
 
 impl Kind {
@@ -32,68 +39,182 @@ impl Kind {
             Self::Deletion => "closed accounts",
             Self::Password => "new passwords",
             Self::Suspension => "suspensions",
-            Self::Revocation => "revoked devices, keys, roles or private rooms",
+            Self::Resumption => "resumed accounts",
+            Self::Revocation | Self::Item(ItemKind::Ticket) => "revoked devices, keys, roles or private rooms",
+            Self::Room => "new rooms",
+            Self::RoomDeletion => "deleted rooms",
+            Self::MadePrivate => "rooms made private",
+            Self::MadePublic => "rooms made public",
+            Self::Item(ItemKind::Key) => "new keys, whose monitors and programs are refused after the restore",
+            Self::Item(ItemKind::Heartbeat) => "new, changed or removed heartbeats",
+            Self::Item(ItemKind::Phone) => "new or changed phones",
+            Self::Item(ItemKind::Subscription) => "new or ended push notifications",
+            Self::Item(ItemKind::Role) => "new admins",
+            Self::Item(ItemKind::FeedKey) => "new calendar keys",
+            Self::Item(ItemKind::CompanyLink) => "links to the company login",
+            Self::Item(ItemKind::Link) => "new invitations or reset links",
+            Self::Item(ItemKind::Membership) => "joined or left rooms",
+            Self::Item(ItemKind::MemberRecord) => "rules on who may be added to a room, or inherit it",
+            Self::Item(ItemKind::RoomSetting) => "room settings",
+            Self::Item(ItemKind::Schedule) => "on-call settings, maintenance or absences",
+            Self::Item(ItemKind::Answer) => "acknowledged, escalated or resolved incidents",
+            Self::Item(ItemKind::Block) => "blocks",
+            Self::Item(ItemKind::Level) => "notification settings",
+            Self::Item(ItemKind::Profile) => "profiles",
+            Self::Item(ItemKind::Reaction) => "reactions",
+            Self::Item(ItemKind::Pin) => "pins",
+            Self::Item(ItemKind::Followers) => "followed threads",
+            Self::Item(ItemKind::Bookmark) => "stars, saved messages or reminders",
+            Self::Item(ItemKind::Import) => "imports",
+            Self::Item(ItemKind::Other) => "other changes",
         }
     }
 }
 
-/// For each kind of change, their number and the accounts that they concern.
+/// A replica beside a backup. Where their logs have parted, a difference may be a change that only the backup has made. It counts unless
+/// the entry that has created the thing shows that.
+struct Comparison<'a> {
+    replica: &'a Inventory,
+    backup: &'a Inventory,
+    /// An id up to which the logs are equal, unless the replica continues the backup.
+    parted_after: Option<u64>,
+}
+
+impl Comparison<'_> {
+    /// Returns whether the replica has added a thing that only it has. `since` is the entry that has created it, or 0.
+    fn is_added(&self, since: u64) -> bool {
+        since == 0 || self.parted_after.is_none_or(|shared| since > shared)
+    }
+
+    /// Returns whether the replica has removed a thing that only the backup has.
+    fn is_removed(&self, since: u64) -> bool {
+        self.parted_after.is_none_or(|shared| since <= shared)
+    }
+
+    /// Returns the kind of change that the absence of the backup's item is, unless it is none, or follows from another.
+    fn removal_of(&self, saved: &Item) -> Option<Kind> {
+        let Self { replica, backup, .. } = self;
+        let is_gone = |id| backup.name_of(id).is_some() && replica.name_of(id).is_none();
+        let goes_with_another = is_gone(saved.owner)
+            || is_gone(saved.room)
+            || saved.message != 0 && replica.message(saved.message).is_none();
+        let has_lapsed = saved.lapses.is_some_and(|time| time <= replica.history.end.time)
+            || saved.kind == ItemKind::Subscription && replica.lapsed_subscriptions.binary_search(&saved.since).is_ok();
+        if goes_with_another || has_lapsed || !self.is_removed(saved.since) {
+            return None;
+        }
+        let is_right = match saved.kind {
+            ItemKind::Ticket | ItemKind::Key | ItemKind::FeedKey | ItemKind::Phone | ItemKind::Role => true,
+            ItemKind::Membership => replica.rooms.get(&saved.room).is_some_and(|room| room.is_private),
+            _ => false,
+        };
+        Some(if is_right { Kind::Revocation } else { Kind::Item(saved.kind) })
+    }
+
+    /// Returns whether an item that only the replica has would be missed.
+    fn is_missed(&self, item: &Item) -> bool {
+        let is_harmless = match item.kind {
+            // Its owner logs in again.
+            ItemKind::Ticket => true,
+            // The incident goes too, and counts unless the cluster has opened it.
+            ItemKind::Answer => self.replica.message(item.message).is_none_or(|it| find(self.backup, it).is_none()),
+            _ => false,
+        };
+        !is_harmless && self.is_added(item.since)
+    }
+}
+
+/// For each kind of change, their number and the accounts, rooms or monitors that they concern.
 #[derive(Debug, Default)]
 pub(crate) struct Losses(BTreeMap<Kind, (u64, BTreeSet<String>)>);
 
 impl Losses {
-    /// Compares a `replica` with the `backup`. A message that is older than `retention` is taken to have expired.
+    /// Compares a `replica` with a `backup` that does not cover its history. A message that is older than `retention` is taken to have
+    /// expired.
     pub fn between(replica: &Inventory, backup: &Inventory, retention: Option<Duration>) -> Self {
-        let mut losses = Self::default();
-        if replica.end.cluster == backup.end.cluster && replica.end.last <= backup.end.last {
-            return losses;
-        }
         let nothing = Inventory::default();
-        let backup = if replica.end.origin == backup.end.origin { backup } else { &nothing };
-        // What the replica lacks was removed there only if its log has had it.
-        let shared = if replica.continues_backup { u64::MAX } else { last_shared_id(replica, backup) };
-        losses.add_messages(replica, backup, shared, retention);
-        losses.add_accounts(replica, backup, shared);
+        let backup = if replica.history.end.origin == backup.history.end.origin { backup } else { &nothing };
+        let parted_after = (!replica.history.continues_backup).then(|| last_shared_id(replica, backup));
+        let comparison = Comparison { replica, backup, parted_after };
+        let mut losses = Self::default();
+        losses.add_messages(&comparison, retention);
+        losses.add_accounts(&comparison);
+        losses.add_rooms(&comparison);
+        losses.add_items(&comparison);
         losses
     }
 
-    fn add_messages(&mut self, replica: &Inventory, backup: &Inventory, shared: u64, retention: Option<Duration>) {
-        for message in &replica.messages {
-            if find(backup, message).is_none_or(|saved| saved.text != message.text) {
-                self.add(Kind::Message, sender(replica, message));
+    fn add_messages(&mut self, comparison: &Comparison<'_>, retention: Option<Duration>) {
+        let Comparison { replica, backup, .. } = comparison;
+        for message in replica.messages.iter().filter(|message| !message.is_automatic) {
+            if find(backup, message).map_or_else(|| comparison.is_added(message.id), |saved| saved.text != message.text)
+            {
+                self.add(Kind::Message, replica.name_of(message.sender));
             }
         }
-        for saved in backup.messages.iter().filter(|saved| saved.id <= shared) {
-            let age = Duration::from_millis(replica.end.time.saturating_sub(saved.time));
+        for saved in backup.messages.iter().filter(|saved| comparison.is_removed(saved.id)) {
+            let age = Duration::from_millis(replica.history.end.time.saturating_sub(saved.time));
             let has_expired = retention.is_some_and(|retention| age >= retention);
             let holders = find(replica, saved).map_or(0, |message| message.holders);
             if saved.holders & !holders != 0 && !has_expired {
-                self.add(Kind::Erasure, sender(backup, saved));
+                self.add(Kind::Erasure, backup.name_of(saved.sender));
             }
         }
     }
 
-    fn add_accounts(&mut self, replica: &Inventory, backup: &Inventory, shared: u64) {
+    fn add_accounts(&mut self, comparison: &Comparison<'_>) {
+        let Comparison { replica, backup, .. } = comparison;
         for (id, account) in &replica.accounts {
             let name = Some(&*account.name);
             let Some(saved) = backup.accounts.get(id).filter(|saved| saved.name == account.name) else {
-                self.add(Kind::Account, name);
+                if comparison.is_added(*id) {
+                    self.add(Kind::Account, name);
+                }
                 continue;
             };
             if account.password != saved.password {
                 self.add(Kind::Password, name);
             }
-            if account.is_suspended && !saved.is_suspended {
-                self.add(Kind::Suspension, name);
-            }
-            for right in saved.rights.iter().filter(|right| right.since.unwrap_or(u64::MAX) <= shared) {
-                if account.rights.iter().all(|kept| kept.fingerprint != right.fingerprint) {
-                    self.add(Kind::Revocation, name);
-                }
+            if account.is_suspended != saved.is_suspended {
+                self.add(if account.is_suspended { Kind::Suspension } else { Kind::Resumption }, name);
             }
         }
-        for (_, saved) in backup.accounts.range(..=shared).filter(|(id, _)| !replica.accounts.contains_key(id)) {
-            self.add(Kind::Deletion, Some(&saved.name));
+        for (id, saved) in &backup.accounts {
+            if !replica.accounts.contains_key(id) && comparison.is_removed(*id) {
+                self.add(Kind::Deletion, Some(&saved.name));
+            }
+        }
+    }
+
+    fn add_rooms(&mut self, comparison: &Comparison<'_>) {
+        let Comparison { replica, backup, .. } = comparison;
+        for (id, room) in &replica.rooms {
+            match backup.rooms.get(id).filter(|saved| saved.name == room.name) {
+                None if comparison.is_added(*id) => self.add(Kind::Room, Some(&room.name)),
+                Some(saved) if saved.is_private != room.is_private => {
+                    self.add(if room.is_private { Kind::MadePrivate } else { Kind::MadePublic }, Some(&room.name));
+                }
+                _ => {}
+            }
+        }
+        for (id, saved) in &backup.rooms {
+            if !replica.rooms.contains_key(id) && comparison.is_removed(*id) {
+                self.add(Kind::RoomDeletion, Some(&saved.name));
+            }
+        }
+    }
+
+    fn add_items(&mut self, comparison: &Comparison<'_>) {
+        let Comparison { replica, backup, .. } = comparison;
+        for item in &replica.items {
+            if backup.item(item).map_or_else(|| comparison.is_missed(item), |saved| saved.value != item.value) {
+                self.add(Kind::Item(item.kind), describe_item(replica, item).as_deref());
+            }
+        }
+        for saved in backup.items.iter().filter(|saved| replica.item(saved).is_none()) {
+            if let Some(kind) = comparison.removal_of(saved) {
+                self.add(kind, describe_item(backup, saved).as_deref());
+            }
         }
     }
 
@@ -112,6 +233,10 @@ impl Losses {
         }
     }
 
+    pub fn remove(&mut self, kind: Kind) {
+        self.0.remove(&kind);
+    }
+
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -123,8 +248,10 @@ impl Losses {
     /// Returns an indented line for each kind of change.
     pub fn describe(&self) -> String {
         let line = |(kind, (count, names)): (&Kind, &(u64, BTreeSet<String>))| {
-            let more = (names.len() > NAMED_MAX).then(|| format!("and {} more", names.len() - NAMED_MAX));
-            let names = comma_separated(names.iter().take(NAMED_MAX).chain(&more));
+            let is_monitor = matches!(kind, Kind::Item(ItemKind::Key | ItemKind::Heartbeat));
+            let shown = if is_monitor { names.len() } else { NAMED_MAX };
+            let more = (names.len() > shown).then(|| format!("and {} more", names.len() - shown));
+            let names = comma_separated(names.iter().take(shown).chain(&more));
             let names = if names.is_empty() { names } else { format!(" ({names})") };
             format!("  {}: {count}{names}\n", kind.label())
         };
@@ -134,12 +261,15 @@ impl Losses {
 
 /// Looks for the same message. After a restore, another one can have its id.
 fn find<'a>(inventory: &'a Inventory, wanted: &Message) -> Option<&'a Message> {
-    let position = inventory.messages.binary_search_by_key(&wanted.id, |message| message.id).ok()?;
-    Some(&inventory.messages[position]).filter(|found| (found.time, found.sender) == (wanted.time, wanted.sender))
+    inventory.message(wanted.id).filter(|found| (found.time, found.sender) == (wanted.time, wanted.sender))
 }
 
-fn sender<'a>(inventory: &'a Inventory, message: &Message) -> Option<&'a str> {
-    inventory.accounts.get(&message.sender).map(|account| &*account.name)
+/// Says whose an item is, as in `ann`, `#ops` or `grafana in #ops`.
+fn describe_item(inventory: &Inventory, item: &Item) -> Option<String> {
+    match (item.name.as_deref().or_else(|| inventory.name_of(item.owner)), inventory.name_of(item.room)) {
+        (Some(name), Some(room)) => Some(format!("{name} in {room}")),
+        (name, room) => name.or(room).map(str::to_owned),
+    }
 }
 
 /// Returns the id of the newest message that both have, or 0. Their logs are equal at least up to there.
@@ -149,32 +279,38 @@ fn last_shared_id(replica: &Inventory, backup: &Inventory) -> u64 {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::super::inventory::{Account, LogEnd, Right};
+    use super::super::history::{EntryId, History};
+    use super::super::inventory::{Account, LogEnd, Room};
     use super::*;
 
     const DAY: u64 = 86_400_000;
 
     fn message(id: u64, time: u64) -> Message {
-        Message { id, time, sender: 2, text: 7, holders: 0b11 }
+        Message { id, time, sender: 2, text: 7, holders: 0b11, is_automatic: false }
+    }
+
+    fn item(kind: ItemKind, since: u64) -> Item {
+        Item { owner: 2, since, key: since, ..Item::new(kind, "", "") }
     }
 
     /// The accounts ann and bob, of which ann has a ticket and has written two messages.
     pub fn backup() -> Inventory {
-        let rights = vec![Right { since: Some(4), fingerprint: 44 }];
-        let ann = Account { name: "ann".to_owned(), password: 1, rights, ..Account::default() };
+        let ann = Account { name: "ann".to_owned(), password: 1, ..Account::default() };
         let bob = Account { name: "bob".to_owned(), ..Account::default() };
+        let end = LogEnd { origin: 7, cluster: 7, last: 10, term: 1, time: 9 * DAY };
         Inventory {
-            end: LogEnd { origin: 7, cluster: 7, last: 10, term: 1, time: 9 * DAY },
-            continues_backup: true,
+            history: History { end, continues_backup: true, last_request: EntryId::default() },
             accounts: [(2, ann), (3, bob)].into(),
             messages: vec![message(5, DAY), message(9, 9 * DAY)],
+            items: vec![item(ItemKind::Ticket, 4)],
+            ..Inventory::default()
         }
     }
 
     /// A replica that has gone on from the backup, and has made this change.
     pub fn later(change: impl FnOnce(&mut Inventory)) -> Inventory {
         let mut replica = backup();
-        replica.end.last = 20;
+        (replica.history.end.last, replica.history.last_request.index) = (20, 20);
         change(&mut replica);
         replica
     }
@@ -201,8 +337,8 @@ pub(super) mod tests {
             (|it| ann(it).name = "amy".to_owned(), "new accounts: 1 (amy)"),
             (|it| ann(it).password = 2, "new passwords: 1 (ann)"),
             (|it| ann(it).is_suspended = true, "suspensions: 1 (ann)"),
-            (|it| ann(it).rights.clear(), "revoked devices, keys, roles or private rooms: 1 (ann)"),
-            (|it| ann(it).rights.push(Right { since: Some(12), fingerprint: 45 }), ""),
+            (|it| it.items.clear(), "revoked devices, keys, roles or private rooms: 1 (ann)"),
+            (|it| it.items.push(item(ItemKind::Ticket, 12)), ""),
         ];
         for (change, expected) in cases {
             assert_eq!(undone(&later(change)), expected);
@@ -230,37 +366,58 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_replica_that_is_behind_the_backup_has_nothing_new() {
-        let behind = later(|it| {
-            it.end.last = 8;
-            it.messages = vec![message(7, DAY)];
-            ann(it).password = 0;
+    fn all_monitors_are_named_and_only_the_first_accounts() {
+        let replica = later(|it| {
+            it.items = [ItemKind::Heartbeat, ItemKind::Block]
+                .into_iter()
+                .flat_map(|kind| (100..250).map(move |n| Item { name: Some(n.to_string().into()), ..item(kind, n) }))
+                .collect();
         });
-        assert_eq!(undone(&behind), "");
+        let undone = undone(&replica);
+        assert!(undone.contains("248, 249)\n  blocks: 150 (100,") && undone.ends_with("199, and 50 more)"), "{undone}");
     }
 
     #[test]
     fn all_that_another_cluster_has_is_lost_however_old_and_an_empty_one_loses_nothing() {
-        let mut other = later(|it| it.end = LogEnd { origin: 8, cluster: 8, last: 9, term: 1, time: 0 });
+        let mut other = later(|it| (it.history.end.origin, it.history.continues_backup) = (8, false));
         assert_eq!(undone(&other), "new or edited messages: 2 (ann)\n  new accounts: 2 (ann, bob)");
         other.messages.clear();
         other.accounts.clear();
         assert_eq!(undone(&other), "");
     }
 
+    /// A cluster that was restored from an older backup, which ends with the message 5.
+    fn restored() -> Inventory {
+        later(|it| {
+            (it.history.end.cluster, it.history.continues_backup) = (9, false);
+            it.messages.pop();
+        })
+    }
+
     #[test]
     fn what_a_cluster_from_an_older_backup_has_never_had_was_not_removed_there() {
-        let mut restored = later(|it| {
-            (it.end.cluster, it.continues_backup) = (9, false);
-            it.messages.pop();
-        });
+        let mut restored = restored();
         let mut newer = backup();
-        ann(&mut newer).rights.extend([Some(8), None].map(|since| Right { since, fingerprint: 45 }));
+        newer.items.push(item(ItemKind::Ticket, 8));
         newer.accounts.insert(6, Account::default());
+        newer.rooms.insert(7, Room { name: "#new".to_owned(), is_private: false });
         assert!(Losses::between(&restored, &newer, None).is_empty());
-        ann(&mut restored).rights.clear();
+        restored.items.clear();
         restored.messages.push(message(9, 10 * DAY));
         let expected = "new or edited messages: 1 (ann)\n  revoked devices, keys, roles or private rooms: 1 (ann)";
         assert_eq!(undone(&restored), expected);
+    }
+
+    #[test]
+    fn what_a_newer_backup_has_removed_was_not_added_by_a_cluster_from_an_older_one() {
+        let mut restored = restored();
+        restored.messages.insert(0, message(4, DAY));
+        restored.accounts.insert(1, Account::default());
+        restored.rooms.insert(4, Room { name: "#old".to_owned(), is_private: false });
+        restored.items.push(item(ItemKind::Reaction, 5));
+        assert_eq!(undone(&restored), "");
+        // Nothing shows which of the two has changed a block.
+        restored.items.insert(1, item(ItemKind::Block, 0));
+        assert_eq!(undone(&restored), "blocks: 1 (ann)");
     }
 }

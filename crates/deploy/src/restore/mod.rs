@@ -3,7 +3,9 @@
 //! | file | job |
 //! |---|---|
 //! | `choice` | finds the backup that a path means |
+//! | `history` | finds whether a replica's log has any request that the backup's lacks |
 //! | `inventory`, `losses` | list what a backup or a replica holds, and decide what a restore would undo |
+//! | `private_rooms` | finds the rooms that must not become public |
 //! | `approval` | all checks and the question, before any data is changed |
 //! | `replica` | sets a replica's data aside, and fills its directory from a backup |
 //! | `refounding` | makes a new cluster of that data |
@@ -12,17 +14,22 @@
 
 pub(crate) mod approval;
 pub(crate) mod choice;
+pub(crate) mod history;
 pub(crate) mod inventory;
 mod losses;
 mod phones;
+mod private_rooms;
 mod refounding;
 pub(crate) mod replica;
 pub mod settings;
+#[cfg(test)]
+mod tests;
 pub(crate) mod transfer;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use chat::comma_separated;
 use clap::{Args, ValueHint};
 use plainsong_command::access::Servers;
 use plainsong_command::output::{self, confirm};
@@ -31,8 +38,10 @@ use plainsong_server::config::Config;
 use plainsong_storage::series;
 
 use crate::status;
-use approval::{Contents, Holding, Next, Request, Site};
+use approval::{Contents, Examined, Next, Request, Site};
 use choice::Candidate;
+use history::EntryId;
+use private_rooms::PrivateRooms;
 pub use refounding::Refounding;
 pub use replica::trim_archive;
 use settings::SavedSettings;
@@ -61,7 +70,7 @@ pub struct RestoreArgs {
     /// stays empty. Without this option, the data directory must be empty
     #[arg(long)]
     pub whole_cluster: bool,
-    /// Go on although the replica has messages or changes to accounts that the backup lacks
+    /// Go on although the replica has messages or other changes that the backup lacks
     #[arg(long, requires = "whole_cluster")]
     pub ignore_newer: bool,
     /// Check and show the backup, but change nothing
@@ -107,10 +116,15 @@ struct Local<'a> {
 }
 
 impl Local<'_> {
+    /// Returns the replica that gets the backup's data.
+    fn first(&self) -> Option<u16> {
+        self.config.replicas.first().map(|replica| replica.id)
+    }
+
     fn replace(&self, backup: &Candidate) -> Result<(), Failure> {
         let Self { args, file, config } = *self;
         let id = args.id;
-        let first = config.replica(id).and(config.replicas.first()).map(|replica| replica.id);
+        let first = config.replica(id).and(self.first());
         let first = first.ok_or_else(|| Failure::new(Exit::Usage, format!("the config has no replica {id}")))?;
         let request = Request { backup, file, config, ignores_newer: args.ignore_newer, is_dry_run: args.dry_run };
         let (next, report) = request.approve(self)?;
@@ -120,15 +134,38 @@ impl Local<'_> {
             Next::End => "dry run: nothing was changed\n".to_owned(),
             Next::Start => report.text(&[]) + start,
             Next::Replace if id == first => {
-                report.text(&named(replica::found_cluster(&backup.path, backup.end, id, config)?)) + start
+                let folders = replica::found_cluster(&backup.path, backup.end, &report.rooms_to_close, id, config)?;
+                // A note that cannot be removed only keeps rooms private.
+                let _ = std::fs::remove_file(private_rooms::note_path(&backup.path));
+                report.text(&named(folders)) + start
             }
             Next::Replace => {
+                output::print(&pass_on(&report.rooms_to_close, &backup.path, first))?;
                 let archive = config.archive_dir(id);
                 let folders = replica::set_aside(&config.replica_dir(id), archive.as_deref(), id, backup.end)?;
                 approval::where_it_is(&named(folders))
                     + &format!("replica {id} is empty, and will copy the data of replica {first}\n")
             }
         })?)
+    }
+}
+
+/// Notes in the `backup` which rooms replica `first` must make private. Returns what the operator must know of that.
+fn pass_on(rooms: &BTreeSet<String>, backup: &Path, first: u16) -> String {
+    if rooms.is_empty() {
+        return String::new();
+    }
+    let (note, names) = (private_rooms::note_path(backup), comma_separated(rooms));
+    let note = note.display();
+    match private_rooms::write_note(backup, rooms) {
+        Ok(()) => format!(
+            "{note} tells replica {first} to make {names} private: if that has its own copy of the backup, add these lines to the file \
+             of that name there before you restore it\n"
+        ),
+        Err(error) => format!(
+            "cannot write {note}: {error}\nif replica {first} is on another host or in another container, add a line for each of {names} \
+             to the file of that name in its copy of the backup before you restore it, so that it makes them private\n"
+        ),
     }
 }
 
@@ -141,8 +178,17 @@ impl Site for Local<'_> {
         Ok(Contents::verify(backup)?)
     }
 
-    fn examine(&self, _: usize, backup: &Candidate) -> Result<Holding, Failure> {
-        Ok(Holding::of(&self.config.replica_dir(self.args.id), backup))
+    /// The first replica also needs the private rooms of the others, as far as their directories are on this machine.
+    fn examine(&self, _: usize, backup: &Candidate) -> Result<Examined, Failure> {
+        let (id, config) = (self.args.id, self.config);
+        let others = config.replicas.iter().filter(|other| self.first() == Some(id) && other.id != id);
+        let others =
+            others.flat_map(|other| PrivateRooms::in_directory(&config.replica_dir(other.id), None, backup.end));
+        Ok(Examined::of(&config.replica_dir(id), backup).with(others).with([PrivateRooms::noted_in(&backup.path)]))
+    }
+
+    fn has_entry(&self, backup: &Candidate, entry: EntryId) -> Result<bool, Failure> {
+        Ok(entry.is_in(&backup.path))
     }
 
     fn confirm(&self) -> Result<(), Failure> {

@@ -1,15 +1,17 @@
 //! Makes a new cluster of one replica's data, for `recover` and for a restore.
 //!
 //! It ends what that would revive: invitations, reset links, maintenance, acknowledgements and snoozes. The entries that ended them may be
-//! lost. Integration keys stay, because revoking them would silence all monitors just after a disaster.
+//! lost. Integration keys stay, because revoking them would silence all monitors just after a disaster. After a restore,
+//! it also makes rooms private again.
 
+use std::collections::BTreeSet;
 use std::time::SystemTime;
 
-use chat::{Command, LeaderEntry, Millis};
+use chat::{AccountChange, Command, Key, LeaderEntry, Millis, Name};
 use plainsong_command::{Exit, Failure};
 use plainsong_consensus::{Batch, Body, Boot, ClusterId, Entry, Incarnation, Member, Recovered, refound};
 use plainsong_replica::machine::payload::{self, Origin};
-use plainsong_replica::machine::{FLOOR, MachineStorage as _};
+use plainsong_replica::machine::{FLOOR, Formats, MachineStorage as _};
 use plainsong_storage::Opened;
 
 /// The founding of a new cluster, before it is written.
@@ -24,17 +26,28 @@ pub struct Refounding {
 impl Refounding {
     /// Decides it for a stopped replica.
     pub fn of(opened: &Opened) -> Result<Self, Failure> {
+        Self::with_private_rooms(opened, &BTreeSet::new())
+    }
+
+    /// Like [`Self::of`], and makes these rooms private.
+    pub(super) fn with_private_rooms(opened: &Opened, rooms: &BTreeSet<String>) -> Result<Self, Failure> {
         let random = getrandom::u64().map_err(|_| Failure::new(Exit::Failed, "no random numbers are available"))?;
         let (cluster, now) = (ClusterId(random), Millis::from_system_time(SystemTime::now()));
         let disk = &opened.recovered;
         let mut batch = refound(disk, now.0, cluster).map_err(|error| Failure::of(Exit::Failed, &error))?;
         // The proposals have a sequence of their own, so they cannot collide with those of any run of the replica.
         let member = Member { id: disk.me.id, incarnation: Incarnation(cluster.0) };
-        let commands = [Command::RevokeLinks, Command::Paging(LeaderEntry::RECOVERED)].into_iter().zip(1..);
-        let commands = commands.map(|(command, n)| {
+        let mut commands = vec![Command::RevokeLinks, Command::Paging(LeaderEntry::RECOVERED)];
+        for (n, room) in rooms.iter().enumerate() {
+            let name = Name::from_stored(room);
+            let key = Key::from_stored(&format!("restore-{random:x}-{n}"));
+            commands.push(Command::Operator { key, name, change: AccountChange::MakePrivate });
+        }
+        let format = commands.iter().map(Formats::RELEASED.needs).fold(FLOOR, Ord::max);
+        let allow = (opened.state.format() < format).then_some(Body::Allow(format));
+        let commands = commands.iter().zip(1..).map(|(command, n)| {
             Body::Command(payload::encode(Origin { member, boot: Boot(1), n }, &command.to_string()).freeze())
         });
-        let allow = (opened.state.format() < FLOOR).then_some(Body::Allow(FLOOR));
         append(&mut batch, disk, now, allow.into_iter().chain(commands));
         Ok(Self { cluster, batch })
     }

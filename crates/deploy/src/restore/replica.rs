@@ -1,5 +1,6 @@
 //! The steps of a restore that change the data directory of a stopped replica. Each can be repeated after the first.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use plainsong_command::progress::ProgressLine;
@@ -47,13 +48,20 @@ pub(super) fn fill(backup: &Path, id: u16, config: &Config) -> Result<(Opened, u
     Ok((opened, lost.len()))
 }
 
-/// Makes replica `id` a new cluster with the data of the backup that ends at `end`. Returns the folders with what it has had.
-pub(crate) fn found_cluster(backup: &Path, end: LogEnd, id: u16, config: &Config) -> Result<Vec<PathBuf>, Failure> {
+/// Makes replica `id` a new cluster with the data of the backup that ends at `end`, in which the `private_rooms` are private. Returns the
+/// folders with what it has had.
+pub(crate) fn found_cluster(
+    backup: &Path,
+    end: LogEnd,
+    private_rooms: &BTreeSet<String>,
+    id: u16,
+    config: &Config,
+) -> Result<Vec<PathBuf>, Failure> {
     let (dir, archive) = (config.replica_dir(id), config.archive_dir(id));
     let mut folders = set_aside(&dir, archive.as_deref(), id, end)?;
     let (mut opened, _) = fill(backup, id, config)?;
     folders.extend(trim_archive(&dir, archive.as_deref())?);
-    let Refounding { batch, .. } = Refounding::of(&opened)?;
+    let Refounding { batch, .. } = Refounding::with_private_rooms(&opened, private_rooms)?;
     opened.log.write(&[batch])?;
     Ok(folders)
 }

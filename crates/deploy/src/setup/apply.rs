@@ -56,7 +56,7 @@ pub struct ApplyArgs {
     /// HOST:PATH names one of them. What the hosts have is set aside
     #[arg(long, value_name = "BACKUP", value_hint = ValueHint::DirPath, conflicts_with_all = ["fetch", "new_cluster"])]
     restore: Option<PathBuf>,
-    /// Restore the backup although a host has messages or changes to accounts that it lacks
+    /// Restore the backup although a host has messages or other changes that it lacks
     #[arg(long, requires = "restore")]
     ignore_newer: bool,
     #[command(flatten)]

@@ -4,6 +4,7 @@
 //! - Nothing is changed before every host has answered, and the backup is verified.
 //! - No data is deleted, and no host keeps old data once another has the backup's. So a reboot cannot start two clusters.
 //! - A run that is interrupted after that point goes on from there when it is repeated.
+//! - A room that a host has as private stays so, even if an interrupted run has set that host's data aside.
 
 use std::path::{self, Path, PathBuf};
 
@@ -17,8 +18,9 @@ use super::bundle::Bundle;
 use super::local::Step;
 use super::options::RolloutArgs;
 use super::target::Target;
-use crate::restore::approval::{Contents, Holding, Next, Request, Site};
+use crate::restore::approval::{Contents, Examined, Next, Request, Site};
 use crate::restore::choice::{self, Candidate};
+use crate::restore::history::EntryId;
 use crate::restore::warn_of_other_clusters;
 use crate::tasks::{Task, Worker};
 
@@ -53,7 +55,7 @@ impl Restore<'_> {
         let others = targets.iter().filter(|target| target.id() != first.id());
         let others = others.map(|other| (other, Task::SetAside(config.replica_dir(other.replica.id), backup.end)));
         let mut set_aside = Vec::new();
-        for (target, task) in others.chain([(first, Task::Restore(backup.clone()))]) {
+        for (target, task) in others.chain([(first, Task::Restore(backup.clone(), report.rooms_to_close.clone()))]) {
             let folders: Vec<PathBuf> = worker(target)?.run(&task)?;
             set_aside.extend(folders.iter().map(|folder| format!("{}:{}", target.replica.host, folder.display())));
         }
@@ -118,9 +120,16 @@ impl Site for Hosts<'_> {
         }
     }
 
-    fn examine(&self, position: usize, backup: &Candidate) -> Result<Holding, Failure> {
+    fn examine(&self, position: usize, backup: &Candidate) -> Result<Examined, Failure> {
         let target = &self.targets[position];
         worker(target)?.run(&Task::Examine(self.restore.config.replica_dir(target.replica.id), backup.clone()))
+    }
+
+    fn has_entry(&self, backup: &Candidate, entry: EntryId) -> Result<bool, Failure> {
+        match holder(self.targets, backup) {
+            Some(holder) => worker(holder)?.run(&Task::HasEntry(backup.path.clone(), entry)),
+            None => Ok(entry.is_in(&backup.path)),
+        }
     }
 
     fn confirm(&self) -> Result<(), Failure> {
