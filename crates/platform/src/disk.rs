@@ -1,4 +1,4 @@
-//! Mounts, named pipes, and what a file system that copies on write needs when it is full.
+//! Mounts, named pipes, syncs, and what a file system that copies on write needs when it is full.
 
 use std::ffi::CString;
 use std::fs::{self, File};
@@ -28,6 +28,20 @@ fn parse_mounts(table: &str) -> Vec<Mount> {
         Some(Mount { point: fields.nth(1)?.replace("\\040", " ").into(), kind: fields.next()?.to_owned() })
     };
     table.lines().filter_map(parse).collect()
+}
+
+/// Syncs a file or a folder. On macOS that flushes the drive's cache too, except on file systems that cannot, such as network shares.
+pub fn sync(file: &File) -> io::Result<()> {
+    sync_with(|| file.sync_all(), || Ok(rustix::fs::fsync(file)?))
+}
+
+/// Only a refusal leads to the `plain` sync. After a failed write, a second sync would succeed although the data is lost.
+fn sync_with(full: impl FnOnce() -> io::Result<()>, plain: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    const REFUSALS: [i32; 4] = [libc::ENOTSUP, libc::EOPNOTSUPP, libc::ENOTTY, libc::EINVAL];
+    match full() {
+        Err(error) if error.raw_os_error().is_some_and(|code| REFUSALS.contains(&code)) => plain(),
+        result => result,
+    }
 }
 
 /// Creates a named pipe that only this user can open.
@@ -61,6 +75,14 @@ pub fn delete_on_sigbus(reserve: &Path) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_plain_sync_replaces_a_refused_one_but_not_a_failed_one() {
+        for (code, succeeds) in [(libc::ENOTSUP, true), (libc::ENOTTY, true), (libc::EIO, false), (libc::ENOSPC, false)]
+        {
+            assert_eq!(sync_with(|| Err(io::Error::from_raw_os_error(code)), || Ok(())).is_ok(), succeeds, "{code}");
+        }
+    }
 
     #[test]
     fn a_mount_point_may_contain_spaces() {

@@ -11,6 +11,7 @@
 //! data/3/outgoing.db    a snapshot for a replica that lacks compacted entries (.part while it is made)
 //! data/3/incoming.db    a fetched snapshot that will become state.db (.part and .as while it is fetched)
 //! data/3/forgotten      the newest `forget` entry that this directory has carried out
+//! data/3/backed-up      where the newest backup is (and `suspect`, an entry that it has found damaged)
 //! data/3/restoring      the backup from which an unfinished `apply --restore` has filled this directory
 //! data/3/rewrite.part   a database while it is rewritten without removed content
 //! data/3/set-aside-…/   files that were replaced, kept for the operator
@@ -26,6 +27,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use plainsong_consensus::{Boot, ReplicaId};
+use plainsong_platform::disk;
 
 use super::error::StorageError;
 use super::{base_state, db, log, scratch, set_aside};
@@ -185,12 +187,12 @@ pub fn restrict_to_owner(path: &Path) {
 
 /// Syncs a directory. A file's creation or renaming is durable only after this.
 pub(super) fn sync_dir(path: &Path) -> Result<(), StorageError> {
-    File::open(path).and_then(|dir| dir.sync_all()).map_err(StorageError::io("sync", path))
+    File::open(path).and_then(|dir| disk::sync(&dir)).map_err(StorageError::io("sync", path))
 }
 
 /// Syncs a file, so that its contents survive a crash of the machine.
 pub(super) fn sync_file(path: &Path) -> Result<(), StorageError> {
-    File::open(path).and_then(|file| file.sync_all()).map_err(StorageError::io("sync", path))
+    File::open(path).and_then(|file| disk::sync(&file)).map_err(StorageError::io("sync", path))
 }
 
 /// Renames the file `from` to `to`, without syncing its directory.

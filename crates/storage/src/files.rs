@@ -19,6 +19,7 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 use chat::{FileHash, FileKind};
+use plainsong_platform::disk;
 use rustix::fs::fstatvfs;
 use sha2::{Digest as _, Sha256};
 
@@ -255,7 +256,7 @@ impl PartialFile {
             self.bytes += step.len() as u64;
             self.unsynced += step.len();
             if self.unsynced >= STEP_BYTES {
-                self.file.sync_data().map_err(StorageError::io("sync", &self.path))?;
+                disk::sync(&self.file).map_err(StorageError::io("sync", &self.path))?;
                 self.unsynced = 0;
             }
         }
@@ -269,7 +270,7 @@ impl PartialFile {
         if expected.is_some_and(|expected| expected != hash) {
             return Err(StorageError::BadFile);
         }
-        self.file.sync_all().map_err(StorageError::io("sync", &self.path))?;
+        disk::sync(&self.file).map_err(StorageError::io("sync", &self.path))?;
         let path = self.store.path(hash);
         // Before this file has its name: a check that found the earlier one damaged may move this one aside for a moment.
         remove(&path.with_extension(DAMAGED))?;

@@ -28,6 +28,7 @@ use std::time::Duration;
 
 use chat::ForgetRecord;
 use plainsong_consensus::{Checkpoint, Index, Member, ReplicaId};
+use plainsong_platform::disk;
 use plainsong_replica::machine::MachineStorage as _;
 use plainsong_replica::wire::forget::FreeSpace;
 
@@ -155,7 +156,7 @@ pub(crate) fn write_marker(data: &Path, index: Index, member: Member) -> Result<
     let part = data.join(MARKER_PART);
     let written = db::overwrite(&part).and_then(|mut file| {
         file.write_all(marker_line(index, member).as_bytes())?;
-        file.sync_all()
+        disk::sync(&file)
     });
     written.map_err(StorageError::io("write", &part))?;
     rename(&part, &data.join(MARKER))?;

@@ -7,6 +7,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{self, Path};
 
 use plainsong_command::settings_diff::{Settings, parse_unchecked};
+use plainsong_platform::disk;
 use plainsong_server::config::program_files::{self, INSTALLED_FOLDER};
 use plainsong_server::config::{BACKUP_FILE, Config, FIREWALL_FILE};
 use serde::{Deserialize, Serialize};
@@ -20,7 +21,7 @@ pub fn save(file: &Path, config: &Config, backup: &Path) -> io::Result<()> {
     let write = |path: &Path, content: &[u8]| {
         let mut created = File::create_new(path)?;
         created.write_all(content)?;
-        created.sync_all()
+        disk::sync(&created)
     };
     let folder = backup.join(FOLDER);
     DirBuilder::new().mode(0o700).create(&folder)?;
@@ -37,8 +38,8 @@ pub fn save(file: &Path, config: &Config, backup: &Path) -> io::Result<()> {
         }
     }
     write(&backup.join(LIST_FILE), left_out.as_bytes())?;
-    File::open(&folder)?.sync_all()?;
-    File::open(backup)?.sync_all()
+    disk::sync(&File::open(&folder)?)?;
+    disk::sync(&File::open(backup)?)
 }
 
 /// Lists the files that a restored cluster needs and that may contain secrets, one on each line.

@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, ErrorKind, Read as _, Write};
 use std::path::{Component, Path, PathBuf};
 
+use plainsong_platform::disk;
 use plainsong_storage::BACKUP_MANIFEST;
 
 /// How many bytes are copied between two reports of progress.
@@ -55,9 +56,9 @@ pub(crate) fn receive(mut input: &mut dyn BufRead, to: &Path, on_copied: OnCopie
         folders.insert(folder);
         let mut file = File::create_new(path)?;
         progress.copy(&mut input, &mut file, *bytes)?;
-        file.sync_all()?;
+        disk::sync(&file)?;
     }
-    folders.iter().try_for_each(|folder| File::open(folder)?.sync_all())
+    folders.iter().try_for_each(|folder| disk::sync(&File::open(folder)?))
 }
 
 struct Progress<'a> {

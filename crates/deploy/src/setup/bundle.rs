@@ -8,6 +8,7 @@ use std::path::{self, Path};
 
 use plainsong_command::settings_diff::{Settings, parse_unchecked};
 use plainsong_command::{Exit, Failure};
+use plainsong_platform::disk;
 use plainsong_server::config::program_files::{self, sibling_name};
 use plainsong_server::config::{BACKUP_FILE, BackupPlan, Config, FIREWALL_FILE, ReplicaConfig, utf8};
 use serde::{Deserialize, Serialize};
@@ -240,9 +241,9 @@ pub(super) fn write_private(path: &Path, content: &[u8]) -> Result<(), Failure> 
         }
         file.as_file().set_permissions(Permissions::from_mode(mode))?;
         file.write_all(content)?;
-        file.as_file().sync_all()?;
+        disk::sync(file.as_file())?;
         file.persist(&path).map_err(|failed| failed.error)?;
-        File::open(folder)?.sync_all()
+        disk::sync(&File::open(folder)?)
     };
     write().map_err(|error: io::Error| {
         let advice = if error.kind() == io::ErrorKind::PermissionDenied { "; run this as root" } else { "" };

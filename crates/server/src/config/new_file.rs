@@ -11,9 +11,9 @@ pub fn write(line: &str, path: &Path) -> io::Result<()> {
     // `tempfile` creates the file with mode 0600.
     let mut file = tempfile::Builder::new().prefix(".plainsong-").tempfile_in(folder)?;
     writeln!(file, "{line}")?;
-    file.as_file().sync_all()?;
+    plainsong_platform::disk::sync(file.as_file())?;
     file.persist_noclobber(path).map_err(|lost| lost.error)?;
-    File::open(folder)?.sync_all()
+    plainsong_platform::disk::sync(&File::open(folder)?)
 }
 
 #[cfg(test)]
