@@ -189,6 +189,11 @@ impl Host {
     fn answer(&self, asked: &str, all: &[Arc<Host>]) {
         let lines: Vec<&str> = asked.split('|').collect();
         let [answer, program, folder, words @ ..] = &lines[..] else { panic!("{asked}") };
+        let words = if *program == "ssh" {
+            &words[words.iter().take_while(|word| word.starts_with("-o")).count()..]
+        } else {
+            words
+        };
         let is_done = match *program {
             "apt" => self.installs(folder, words.last().expect("a package")),
             "ssh" => find(all, words[0]).is_some_and(|host| {

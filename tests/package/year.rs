@@ -243,7 +243,7 @@ fn reports(year: &Year) {
     year.does("## Reporting a bug");
     let report = one.run("cat /etc/plainsong/ticket.txt");
     assert!(report.contains("== Configs\nrequest_timeout_ms: 3000 on 1, 3; 4000 on 2\n\n"), "{report}");
-    assert!(report.contains("$ ssh root@host3.chat.example plainsong --version\nplainsong 0."), "{report}");
+    assert!(report.contains(" root@host3.chat.example plainsong --version\nplainsong 0."), "{report}");
     assert!(report.contains("== Leaders\nSINCE "), "{report}");
     assert!(!report.contains(one.run("cat /etc/plainsong/secret").trim()));
 }

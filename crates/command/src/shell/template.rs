@@ -14,6 +14,9 @@ use tokio::process::{Child, Command};
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
+/// These override what people put into their ssh config for logins. With a `RemoteCommand`, `ssh` refuses to run another command, and a
+/// terminal would echo secrets and change the bytes of files.
+const SSH_OPTIONS: &str = "-oRemoteCommand=none -oRequestTTY=no";
 /// Longer lines are printed in parts of this size.
 const LINE_BYTES_MAX: u64 = 64 * 1024;
 /// The maximum bytes that are kept of a command's standard output, and of its standard error.
@@ -56,8 +59,15 @@ impl ReplicaLocation {
         is_address && !host.is_empty() && !host.starts_with('-') && host.chars().all(is_shell_safe)
     }
 
-    /// Replaces `{id}`, `{host}` and `{address}` in the command with this replica's values.
+    /// Replaces `{id}`, `{host}` and `{address}` in the command with this replica's values. If it is `ssh`, it also gets
+    /// [`SSH_OPTIONS`].
     pub fn fill_in(&self, command: &str) -> String {
+        let command = match command.trim_start().split_once(' ') {
+            Some((program, rest)) if program.rsplit('/').next() == Some("ssh") => {
+                format!("{program} {SSH_OPTIONS} {rest}")
+            }
+            _ => command.to_owned(),
+        };
         let filled = command.replace("{id}", &self.id.to_string()).replace("{host}", self.host());
         filled.replace("{address}", &self.address)
     }
@@ -181,7 +191,9 @@ mod tests {
     fn the_placeholders_of_a_command_are_filled_in_for_a_replica() {
         let place = ReplicaLocation { id: 3, address: "10.0.0.3:5001".to_owned() };
         let command = "ssh {host} sudo systemctl restart plainsong@{id}";
-        assert_eq!(place.fill_in(command), "ssh 10.0.0.3 sudo systemctl restart plainsong@3");
+        assert_eq!(place.fill_in(command), format!("ssh {SSH_OPTIONS} 10.0.0.3 sudo systemctl restart plainsong@3"));
+        assert_eq!(place.fill_in("/usr/bin/ssh {host}"), format!("/usr/bin/ssh {SSH_OPTIONS} 10.0.0.3"));
+        assert_eq!(place.fill_in("tailscale-ssh {host}"), "tailscale-ssh 10.0.0.3");
         assert_eq!(place.fill_in("restart {address} ${x}"), "restart 10.0.0.3:5001 ${x}");
         assert!(has_placeholder(command) && !has_placeholder("systemctl restart plainsong"));
     }
