@@ -320,7 +320,7 @@ fn execute(cli: Cli) -> Result<(), Failure> {
         CliCommand::Account(args) => operator::account::run(&args, &load(&file, &args.operator.data)?, &file),
         CliCommand::Room(args) => operator::room::run(&args, &load(&file, &args.operator().data)?),
         CliCommand::Message(args) => operator::message::run(&args, &load(&file, &args.operator().data)?),
-        CliCommand::Forget(args) => operator::forget::run(&args, &load(&file, &args.operator.data)?),
+        CliCommand::Forget(args) => operator::forget::run(&args, &file, &load(&file, &args.operator.data)?),
         CliCommand::Import(args) => operator::import::run(&args, &load(&file, &args.operator.data)?),
         CliCommand::Export(args) => data::export::run(&args, &file),
         CliCommand::Bench(args) => bench::run(&args, &file),

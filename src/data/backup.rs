@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueHint};
 use plainsong_command::{Failure, load, output};
-use plainsong_deploy::backup::{Source, Taken, fetch};
-use plainsong_deploy::restore::warn_of_other_clusters;
+use plainsong_deploy::backup::{Source, Taken, fetch, pruning};
 use plainsong_server::config::is_in_image;
 use plainsong_server::mounts::lasting_mount;
 use plainsong_storage::{Backup, series};
@@ -33,30 +32,37 @@ pub struct BackupArgs {
     /// The directory to create for the backup; without --keep, it must not exist yet
     #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath)]
     pub to: PathBuf,
-    /// Create the backup inside FOLDER, named after the time, and then delete all but the newest COUNT such backups there
+    /// Create the backup inside FOLDER, named after the time, and then delete all but the newest COUNT such backups there. One that
+    /// reaches further than the new one stays, and the exit code is then 1
     #[arg(long, value_name = "COUNT")]
     pub keep: Option<NonZeroUsize>,
+    /// The prefix that runs a command as root on another host; {host} stands for its name. It is remembered [default: the last one, or
+    /// else ssh {host}]
+    #[arg(long, value_name = "COMMAND", conflicts_with = "whose")]
+    pub via: Option<String>,
 }
 
 /// Runs `plainsong backup`.
 pub fn backup(args: &BackupArgs, file: &Path) -> Result<(), Failure> {
-    let name = series::new_name();
-    let to = if args.keep.is_some() { args.to.join(&name) } else { args.to.clone() };
-    let Taken { backup: Backup { last, applied, bytes, files, .. }, missing } = match args.source {
-        ReplicaDirArgs { id: None, folder: None, .. } => fetch::run(file, &load(file, &args.source.data)?, &to)?,
-        _ => take_here(args, file, &to)?,
+    let to = if args.keep.is_some() { args.to.join(series::new_name()) } else { args.to.clone() };
+    let dir =
+        (args.source.id.is_some() || args.source.folder.is_some()).then(|| args.source.locate(file)).transpose()?;
+    let taken = match &dir {
+        Some(dir) => take_here(args, file, dir, &to)?,
+        None => fetch::run(file, &load(file, &args.source.data)?, &to, args.via.as_deref())?,
     };
+    let Backup { extent, applied, bytes, files, is_cut, .. } = taken.backup;
+    if is_cut {
+        output::print_stderr(&format!(
+            "warning: no sound log was found, so the log of this backup is cut after entry {applied}: it can be restored, but \
+             `plainsong replay` cannot go further back"
+        ));
+    }
     if let Some(keep) = args.keep {
-        let has_missing_file =
-            |old: &Path| missing.iter().any(|hash| old.join("files").join(hash.to_string()).exists());
-        let spared = series::prune(&args.to, &name, keep, has_missing_file)
-            .map_err(|error| Failure::from(error).within("the backup is complete, but an old one cannot be deleted"))?;
-        let others = warn_of_other_clusters(&args.to, &to);
-        for name in spared.iter().filter(|name| !others.contains(&args.to.join(name))) {
-            output::print_stderr(&format!(
-                "{name} is kept, as the last backup from before a restore or a recovery: delete it once you do not need it"
-            ));
-        }
+        pruning::prune(&args.to, &taken, keep)?;
+    }
+    if let Some(dir) = &dir {
+        plainsong_storage::record_backup(dir, &to);
     }
     if is_in_image() && lasting_mount(&to).is_none() {
         output::print_stderr(&format!(
@@ -66,6 +72,7 @@ pub fn backup(args: &BackupArgs, file: &Path) -> Result<(), Failure> {
         ));
     }
     let to = to.display();
+    let last = extent.last;
     let mib = bytes >> 20;
     let files = match files.0 {
         0 => String::new(),
@@ -74,16 +81,16 @@ pub fn backup(args: &BackupArgs, file: &Path) -> Result<(), Failure> {
     Ok(output::print(&format!("{to}: entries up to {last}, the state after entry {applied}{files}, {mib} MiB\n"))?)
 }
 
-fn take_here(args: &BackupArgs, file: &Path, to: &Path) -> Result<Taken, Failure> {
-    let dir = args.source.locate(file)?;
+fn take_here(args: &BackupArgs, file: &Path, dir: &Path, to: &Path) -> Result<Taken, Failure> {
     let config = args.source.id.map(|_| load(file, &args.source.data)).transpose()?;
-    let source = Source { dir, replica: config.as_ref().zip(args.source.id).map(|(config, id)| (file, config, id)) };
+    let source = Source {
+        dir: dir.to_owned(),
+        replica: config.as_ref().zip(args.source.id).map(|(config, id)| (file, config, id)),
+    };
     if args.keep.is_some() {
         source.require_space(&args.to)?;
     }
-    let taken = source.take(to)?;
-    plainsong_storage::record_backup(&source.dir, to);
-    Ok(taken)
+    source.take(to)
 }
 
 /// Returns whether the replica that `source` names is serving clients. It is `false` if `source` gives a directory

@@ -10,7 +10,7 @@
 //!
 //! If the log and the state are sound, it also checks the search index, and that each attached file is there and matches its hash.
 //!
-//! A backup is first compared with the checksums in its `backup.txt`, because `restore` refuses one that differs in any byte.
+//! A backup first passes the check that `restore` makes, and counts as damaged if a restore would have to repair it.
 
 use std::error::Error;
 use std::path::{Path, PathBuf};
@@ -22,6 +22,7 @@ use clap::{Args, ValueHint};
 use plainsong_command::progress::ProgressLine;
 use plainsong_command::{Exit, Failure, output};
 use plainsong_consensus::Index;
+use plainsong_deploy::backup;
 use plainsong_deploy::backup::missing::{self, FETCHED_WITHIN};
 use plainsong_deploy::status::LOST_FILES_ADVICE;
 use plainsong_replica::machine::MachineStorage as _;
@@ -58,7 +59,15 @@ pub fn run(args: &VerifyArgs, config: &Path) -> Result<(), Failure> {
     let advise = |error| with_rebuild_advice(error, &dir);
     let mut report = String::new();
     if plainsong_storage::is_backup(&dir) {
-        plainsong_storage::check_backup(&dir)?;
+        let checked = backup::check(&dir).map_err(|error| match error {
+            StorageError::BadBackup(_) => error.into(),
+            _ => advise(error.into()),
+        })?;
+        if let Some(damage) = &checked.damage {
+            let repair = backup::describe_repair(damage, &checked);
+            let why = format!("a restore would have to repair this backup, because {repair}\nnext: take a new backup");
+            return Err(Failure::new(Exit::Data, why));
+        }
         report += "backup  the checksums in backup.txt: sound\n";
     }
     report += &verify(from, scratch).map_err(advise)?;
@@ -97,7 +106,10 @@ fn with_rebuild_advice(error: Box<dyn Error>, dir: &Path) -> Failure {
         Err(other) => return cannot_proceed(other.to_string()),
     };
     if plainsong_storage::is_backup(dir) {
-        return Failure::new(Exit::Data, format!("{error}\nnext: take a new backup from another replica"));
+        return Failure::new(
+            Exit::Data,
+            format!("{}\nnext: take a new backup from another replica", error.without_advice()),
+        );
     }
     let next = if error.is_state_unusable() {
         format!("plainsong rebuild --state {}", dir.display())
@@ -300,7 +312,7 @@ fn beside(dir: &Path) -> &Path {
 mod tests {
     use std::fs;
 
-    use plainsong_consensus::ReplicaId;
+    use plainsong_consensus::{Batch, Body, ClusterId, Entry, Format, Founding, FoundingState, Mode, ReplicaId, Term};
 
     use super::*;
     use crate::data::ReplicaDirArgs;
@@ -313,8 +325,19 @@ mod tests {
 
     fn new_backup(parent: &Path) -> PathBuf {
         let [data, backup] = ["data", "backup"].map(|name| parent.join(name));
-        drop(plainsong_storage::open(&data, ReplicaId(1), "choir").expect("a new directory"));
-        plainsong_storage::backup(&data, &backup, Duration::ZERO, &mut |_, _| {}).expect("copied");
+        let mut opened = plainsong_storage::open(&data, ReplicaId(1), "choir").expect("a new directory");
+        let record = Founding {
+            cluster: ClusterId(1),
+            mode: Mode::Quorum,
+            members: vec![opened.recovered.me],
+            format: Format(0),
+        };
+        let append = vec![Entry { index: Index(1), term: Term(0), time: 0, body: Body::Founding(record) }];
+        opened
+            .log
+            .write(&[Batch { founding: Some(FoundingState::Sealed), append, ..Batch::default() }])
+            .expect("written");
+        backup::Source { dir: data, replica: None }.take(&backup).expect("copied");
         backup
     }
 
@@ -330,7 +353,7 @@ mod tests {
             let mut changed = intact.clone();
             changed[at] ^= 0x80;
             fs::write(&file, changed).expect("written");
-            let why = format!("{} does not match the backup's record: use another backup", file.display());
+            let why = StorageError::BadBackup(file.clone()).to_string();
             assert_eq!(verify_folder(&backup), Err((Exit::Data, why)));
             fs::write(&file, intact).expect("written");
         }
@@ -341,7 +364,7 @@ mod tests {
         let parent = tempfile::tempdir().expect("a directory");
         let backup = new_backup(parent.path());
         drop(plainsong_storage::open(&backup, ReplicaId(1), "choir").expect("it opens"));
-        assert!(plainsong_storage::check_backup(&backup).is_err());
+        assert!(backup::check(&backup).is_err());
         assert_eq!(verify_folder(&backup), Ok(()));
     }
 }

@@ -3,6 +3,7 @@
 mod watch;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
 use chat::Command;
@@ -13,6 +14,7 @@ use plainsong_command::operator::client::{Recipients, ask_all};
 use plainsong_command::operator::{OperatorArgs, submit};
 use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_consensus::{Address, Index, ReplicaId};
+use plainsong_deploy::status::set_aside_folders;
 use plainsong_replica::wire::forget::NO_CUT_IN_PRIMARY_BACKUP;
 use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_replica::wire::operator_reply::OperatorReply;
@@ -27,7 +29,7 @@ use watch::{Observation, Verdict, Watch};
 pub(crate) const HELP: &str = "\
 A removed message stays in the log and in unused parts of the databases. This command makes the replicas take turns, in which each cuts its \
 log and rewrites its files. The cluster keeps serving, but the clients of each replica have to reconnect. The archive is deleted, and \
-`plainsong replay` can no longer go back to an earlier moment. Backups are not changed.
+so is what a restore or a rebuild has set aside. `plainsong replay` can no longer go back to an earlier moment. Backups are not changed.
 
 This command needs the cluster's secret, so run it as the user that runs the replicas. If it is interrupted, the replicas continue.
 
@@ -51,7 +53,7 @@ pub struct ForgetArgs {
 }
 
 /// Runs `plainsong forget`.
-pub fn run(ForgetArgs { operator }: &ForgetArgs, config: &Config) -> Result<(), Failure> {
+pub fn run(ForgetArgs { operator }: &ForgetArgs, file: &Path, config: &Config) -> Result<(), Failure> {
     if config.replication == Replication::PrimaryBackup {
         return Err(Failure::new(Exit::Failed, NO_CUT_IN_PRIMARY_BACKUP));
     }
@@ -61,9 +63,20 @@ pub fn run(ForgetArgs { operator }: &ForgetArgs, config: &Config) -> Result<(), 
         refuse_unless_possible(&observe_all(&members, &access).await)?;
         Ok::<_, Failure>(members)
     })??;
+    let folders = block_on(set_aside_folders(file, config))??;
+    if !folders.is_empty() {
+        let each =
+            folders.iter().map(|(id, path)| output::column(&format!("  replica {id}: {}", path.display())) + "\n");
+        output::print_stderr(&format!(
+            "this also deletes these files, which were set aside and may have the last copy of some messages:\n{}\
+             to keep them, move them elsewhere first; `plainsong export FOLDER` reads one",
+            String::from_iter(each)
+        ));
+    }
     if !operator.yes {
         output::print_stderr(
-            "this removes deleted content from all disks for good, and cuts the logs, so that no earlier moment can be replayed",
+            "this removes deleted content from all disks for good, with all that was set aside, and cuts the logs, so that no earlier \
+             moment can be replayed",
         );
         operator.confirm()?;
     }

@@ -18,7 +18,7 @@ use plainsong_storage::{ScratchDir, StorageError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::backup::{before_upgrade, fetch};
+use crate::backup::{self, before_upgrade, fetch};
 use crate::releases::Release;
 use crate::restore::approval::{Contents, Examined};
 use crate::restore::choice::{self, Candidate};
@@ -50,10 +50,10 @@ pub(crate) enum Task {
     Measure,
     /// Take a backup, and send its files after the result: `()`.
     Send,
-    /// Take the backup before an upgrade to this release, and keep it: `PathBuf`.
+    /// Take the backup before an upgrade to this release, and keep it: `Kept`.
     Keep,
-    /// Look for such a backup: `Option<PathBuf>`.
-    FindKept,
+    /// Like `Measure`, if the data is in the format of an earlier release: `Option<LogEnd>`.
+    MeasureOlder,
 }
 
 /// A host that has this release.
@@ -173,7 +173,9 @@ pub(crate) fn serve(id: u16) -> Result<(), Failure> {
             Ok(transfer::send(&backup, &mut BufWriter::new(io::stdout().lock()), &mut |_, _| {})?)
         }
         Task::Keep => print_result(&before_upgrade::take_here(file, &as_replica()?, id)?),
-        Task::FindKept => print_result(&before_upgrade::find_here(file, &as_replica()?, id)),
+        Task::MeasureOlder => {
+            print_result(&as_replica().ok().and_then(|it| before_upgrade::measure_older(&it.replica_dir(id))))
+        }
     }
 }
 
@@ -189,7 +191,7 @@ fn restore(
         fs::create_dir_all(&config.data_dir)?;
         let folder = received.insert(ScratchDir::new_in(&config.data_dir)?).path();
         transfer::receive(input, folder, &mut |_, _| {})?;
-        plainsong_storage::check_backup(folder)?;
+        backup::check(folder)?;
     }
     let path = received.as_ref().map_or(&*backup.path, ScratchDir::path);
     let folders = replica::found_cluster(path, backup.end, private_rooms, id, config)?;

@@ -35,6 +35,14 @@ pub fn store(dir: &Path, cluster: u64, commands: &[&str]) {
     opened.log.write(&[Batch { founding, append, ..Batch::default() }]).expect("written");
 }
 
+/// Changes one byte of the entry with this command in the log in `dir`.
+pub fn spoil_entry(dir: &Path, command: &str) {
+    let mut bytes = fs::read(dir.join("log.db")).expect("it reads");
+    let at = bytes.windows(command.len()).position(|found| found == command.as_bytes()).expect(command);
+    bytes[at] ^= 1;
+    fs::write(dir.join("log.db"), bytes).expect("written");
+}
+
 /// Adds a command to the log in `dir`, without applying it.
 pub fn append(dir: &Path, command: &str) {
     let mut opened = plainsong_storage::open(dir, ReplicaId(1), "choir").expect("it opens");

@@ -5,8 +5,9 @@ mod data_dir;
 mod error;
 pub mod forget;
 mod from_config;
-mod host_files;
+pub mod host_files;
 mod listeners;
+mod log_check;
 mod ready;
 mod reload;
 mod signals;
@@ -398,6 +399,8 @@ impl OpenReplica<'_> {
         let host_files = HostFiles {
             config_file: self.file.path.to_owned(),
             replica_dir: config.replica_dir(me.id.0),
+            archive_dir: config.archive_dir(me.id.0),
+            log_check: Default::default(),
             copied: CopiedFiles::new(config),
             other_backups: Default::default(),
             can_ring: config.oncall.can_ring(),

@@ -232,6 +232,12 @@ pub(super) fn vacuum_into(conn: &Connection, to: &Path) -> Result<(), StorageErr
     Ok(())
 }
 
+/// Fails unless the pages of the database `file` fit together, and its indexes match their tables.
+pub(super) fn check_pages(conn: &Connection, file: &'static str) -> Result<(), StorageError> {
+    let finding: String = conn.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))?;
+    if finding == "ok" { Ok(()) } else { Err(StorageError::corrupt(file, finding.replace('\n', " "))) }
+}
+
 /// Returns a path as the parameter of a statement. It need not be UTF-8.
 pub(super) fn path_parameter(path: &Path) -> ValueRef<'_> {
     ValueRef::Text(path.as_os_str().as_encoded_bytes())

@@ -68,8 +68,13 @@ pub enum StorageError {
     ForeignArchive(PathBuf),
     #[error("{0} is not a backup: it has no backup.txt")]
     NoBackup(PathBuf),
-    #[error("{0} does not match the backup's record: use another backup")]
+    #[error(
+        "{0} does not match the backup's record: use another backup; if there is none, `plainsong backup FOLDER --to NEW` makes one of \
+         what is intact"
+    )]
     BadBackup(PathBuf),
+    #[error("these are the files of a replica that had not joined a cluster yet, so there is nothing to restore")]
+    NotFounded,
     #[error(
         "a snapshot of the state needs {needed} MiB, including the reserve, but only {free} MiB are free: free some space"
     )]
@@ -184,6 +189,15 @@ impl StorageError {
             Self::LogBehindState { .. } | Self::LogLost | Self::StateLost { .. } => true,
             Self::Sqlite(error) => is_damage(error),
             _ => false,
+        }
+    }
+
+    /// Describes damage without the advice, which is for a replica's own files.
+    pub fn without_advice(&self) -> String {
+        match self {
+            Self::Damaged { index, what } => format!("entry {index} of the log is damaged ({what})"),
+            Self::Corrupt { file, what } => format!("{file} is damaged ({what})"),
+            other => other.to_string(),
         }
     }
 

@@ -22,7 +22,7 @@
 //! - A fetched snapshot replaces log and state in several steps, and a crash after any of them is harmless: see
 //!   `snapshot`.
 //! - A turn to forget replaces log and state with new files, and a crash at any point loses nothing: see `forget`.
-//! - Damage is reported with its location. It is never repaired by truncating.
+//! - Damage is reported with its location. Only in the copy for a backup or a restore is it repaired by cutting the log.
 //! - After a failed write or fsync, the process ends, and the next one does not trust the system's memory: see `db`. A full
 //!   disk or quota is no failure: [`StorageError::Full`] may be retried, and [`Reserve`] has space for what was begun.
 //!
@@ -61,9 +61,9 @@ use plainsong_replica::machine::{Formats, MachineStorage as _};
 
 pub use archive::{FILE_ENTRIES_MAX as ARCHIVE_ENTRIES, History, archive, set_aside_beyond, set_aside_contradicting};
 pub use backup::{
-    Backup, MANIFEST as BACKUP_MANIFEST, MissingAttachment, backup, backup_age, backup_place, check_backup,
-    describe_backup, files_of, files_of_backup, is_backup, lost_files_of_backup, messages_with_files, record_backup,
-    require_backup_space, restore, uses_of_files_in_backup,
+    Backup, Damage, MANIFEST as BACKUP_MANIFEST, MissingAttachment, NewBackup, backup, backup_age, backup_place,
+    check_backup, files_of, files_of_backup, has_cut_log, is_backup, lost_files_of_backup, messages_with_files,
+    record_backup, require_backup_space, restore, take_suspect_entry, uses_of_files_in_backup,
 };
 pub use base_state::{BaseState, ShouldStop, StateSource};
 pub use current_state::CurrentState;
@@ -78,7 +78,7 @@ pub use log::{LogOwner, LogReader, LogStore, ScrubProgress};
 pub use replay::{OnProgress, ReplaySources, ReplayTarget, replay};
 pub use reserve::Reserve;
 pub use scratch::ScratchDir;
-pub use set_aside::release_set_aside;
+pub use set_aside::{list_set_aside, release_set_aside};
 pub use snapshot::{IncomingSnapshot, OutgoingSnapshot};
 pub use space::DiskUsage;
 pub use state::{

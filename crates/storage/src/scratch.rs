@@ -15,7 +15,7 @@ use super::dir::sync_dir;
 use super::error::StorageError;
 
 /// The prefix of the names of scratch folders.
-const PREFIX: &str = "plainsong-scratch-";
+pub(super) const PREFIX: &str = "plainsong-scratch-";
 
 /// The age below which an unlocked scratch folder is left alone: its creator may be about to lock it.
 pub(super) const UNLOCKED_MAX: Duration = Duration::from_secs(60);

@@ -1,6 +1,6 @@
 //! A series of backups in one folder, each named after its time, of which the newest are kept.
 
-use std::collections::HashMap;
+use std::cmp::Reverse;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -11,7 +11,7 @@ use jiff::tz::TimeZone;
 use plainsong_consensus::{ClusterId, Index, Term};
 use plainsong_replica::replica::forgetting::schedule::{FOUNDING_ENTRIES, founding_time};
 
-use crate::{LogReader, StorageError, is_backup};
+use crate::{Backup, LogReader, StorageError, is_backup, scratch};
 
 /// The format of the names, in UTC. They sort by time.
 const NAME_FORMAT: &str = "%Y-%m-%d-%H%M%S";
@@ -29,7 +29,7 @@ pub struct Extent {
     pub term: Term,
     /// The time of that entry, in Unix milliseconds.
     pub time: u64,
-    /// When the cluster was founded, unless the log is compacted.
+    /// When the cluster was founded, unless the log is compacted or damaged there.
     pub founded_at: Option<u64>,
 }
 
@@ -41,13 +41,14 @@ impl Extent {
         let (last, base) = (log.last()?, log.base()?);
         let entry = log.read(last, last, 0)?.pop();
         let (term, time) = entry.map_or((base.term, base.time), |entry| (entry.term, entry.time));
-        let founded_at = founding_time(&log.read(Index(1), FOUNDING_ENTRIES, usize::MAX)?);
+        let founded_at = founding_time(&log.read(Index(1), FOUNDING_ENTRIES, usize::MAX).unwrap_or_default());
         Ok(Some(Self { origin, cluster, last, term, time, founded_at }))
     }
 
-    /// Orders logs by their last entries. The time at which a backup was taken says nothing, because its replica may have been down.
-    pub fn recency(&self) -> (u64, Index) {
-        (self.time, self.last)
+    /// Orders the logs of one [`Extent::cluster`] as an election does, so a wrong clock does not matter. The time at which a backup was
+    /// taken says nothing, because its replica may have been down.
+    pub fn reach(&self) -> (Term, Index, u64) {
+        (self.term, self.last, self.time)
     }
 
     /// Returns whether this cluster may have started empty after the `other` had lost its data.
@@ -67,73 +68,94 @@ pub fn time_of(backup: &Path) -> Option<u64> {
     TimeZone::UTC.to_timestamp(time).ok()?.as_millisecond().try_into().ok()
 }
 
-/// Returns the backups of the series in `folder`, oldest first. There are none if it cannot be read.
-pub fn list(folder: &Path) -> Vec<PathBuf> {
-    let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    let mut backups = Vec::from_iter(paths.filter(|path| time_of(path).is_some() && is_backup(path)));
+/// Returns the backups in `folder`, whatever their names, sorted by name. There are none if it cannot be read.
+pub fn list_all(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let named = entries.filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(scratch::PREFIX.as_bytes()));
+    let mut backups = Vec::from_iter(named.map(|entry| entry.path()).filter(|path| is_backup(path)));
     backups.sort_unstable();
     backups
 }
 
-/// Returns, for each [`Extent::origin`], the one of these `backups` with the newest entry. Those that cannot be read go to `on_error`.
-pub fn newest_of_each_cluster(
-    backups: &[PathBuf],
-    mut on_error: impl FnMut(&Path, StorageError),
-) -> Vec<(PathBuf, Extent)> {
-    let read = |backup: &PathBuf| Extent::of(backup).map_err(|error| on_error(backup, error)).ok().flatten();
-    let extents = backups.iter().map(read);
-    let found = backups.iter().zip(extents).filter_map(|(backup, extent)| Some((backup.clone(), extent?)));
-    keep_newest_of_each_cluster(found.collect(), |(_, extent)| *extent)
+/// Returns the backups of the series in `folder`, oldest first.
+pub fn list(folder: &Path) -> Vec<PathBuf> {
+    let mut backups = list_all(folder);
+    backups.retain(|path| time_of(path).is_some());
+    backups
 }
 
-/// Keeps the item with the newest entry for each [`Extent::origin`], and of equal ones the last. The result begins with the oldest.
-pub fn keep_newest_of_each_cluster<T>(mut items: Vec<T>, extent: impl Fn(&T) -> Extent) -> Vec<T> {
-    items.sort_by_key(|item| extent(item).recency());
-    let mut newest: Vec<T> = Vec::new();
-    for item in items {
-        newest.retain(|older| extent(older).origin != extent(&item).origin);
-        newest.push(item);
+/// Returns the backup that reaches furthest for each [`Extent::cluster`], among the `known` one and those at `paths`. Of equal ones, a
+/// whole one counts before others, and then the first that is checked. `check` is called only for those that could be the result, and
+/// returns `None` for one that cannot be restored.
+pub fn find_furthest(
+    paths: &[PathBuf],
+    known: Option<Backup>,
+    mut check: impl FnMut(&Path) -> Option<Backup>,
+) -> Vec<Backup> {
+    let others = paths.iter().rev().filter(|path| known.as_ref().is_none_or(|known| known.path != **path));
+    let mut claims = Vec::from_iter(others.map(|path| (path, Extent::of(path).ok().flatten())));
+    claims.sort_by_key(|(_, claim)| Reverse(claim.map(|claim| claim.reach())));
+    let rank = |backup: &Backup| (backup.extent.reach(), backup.is_whole());
+    let mut furthest = Vec::from_iter(known);
+    for (path, claim) in claims {
+        let covers = |best: &Backup, other: Extent, is_whole| {
+            best.extent.cluster == other.cluster && rank(best) >= (other.reach(), is_whole)
+        };
+        if claim.is_some_and(|claim| furthest.iter().any(|best| covers(best, claim, true))) {
+            continue;
+        }
+        let Some(backup) = check(path) else { continue };
+        if !furthest.iter().any(|best| covers(best, backup.extent, backup.is_whole())) {
+            furthest.retain(|best| best.extent.cluster != backup.extent.cluster);
+            furthest.push(backup);
+        }
     }
-    newest
+    furthest
+}
+
+/// Keeps the item that a restore chooses for each [`Extent::origin`], and of equal ones the last. Each restore or recovery begins another
+/// history, and only time says which is the latest. The result begins with the oldest.
+pub fn keep_newest_of_each_cluster<T>(mut items: Vec<T>, extent: impl Fn(&T) -> Extent) -> Vec<T> {
+    items.sort_by_key(|item| extent(item).reach());
+    let mut items = keep_last_of_each(items, |item| extent(item).cluster);
+    items.sort_by_key(|item| extent(item).time);
+    keep_last_of_each(items, |item| extent(item).origin)
+}
+
+fn keep_last_of_each<T>(items: Vec<T>, id: impl Fn(&T) -> ClusterId) -> Vec<T> {
+    let mut last: Vec<T> = Vec::new();
+    for item in items {
+        last.retain(|earlier| id(earlier) != id(&item));
+        last.push(item);
+    }
+    last
 }
 
 /// Returns the newest of these `backups` for each other cluster in whose place that of `dir` may have started empty. Returns `None` if
-/// the cluster of `dir` is not known.
+/// the cluster of `dir` is not known. This is only for a warning, so the backups are not checked.
 pub fn of_other_clusters(backups: &[PathBuf], dir: &Path) -> Option<Vec<PathBuf>> {
     if backups.is_empty() {
         return Some(Vec::new());
     }
     // Until the first leader's entry, the time of the founding is unknown.
     let own = Extent::of(dir).ok()?.filter(|own| own.last >= FOUNDING_ENTRIES)?;
-    let newest = newest_of_each_cluster(backups, |_, _| {}).into_iter();
-    Some(newest.filter(|(_, other)| own.may_replace(other)).map(|(path, _)| path).collect())
+    let found = backups.iter().filter_map(|backup| Some((backup, Extent::of(backup).ok()??)));
+    let newest = keep_newest_of_each_cluster(found.collect(), |(_, extent)| *extent).into_iter();
+    Some(newest.filter(|(_, other)| own.may_replace(other)).map(|(path, _)| path.clone()).collect())
 }
 
-/// Deletes the oldest backups of the series in `folder`, after the backup `newest` is complete. One that `is_needed` stays. So does
-/// the last one of each other cluster, which an empty successor must not push out. Returns the names of those.
+/// Deletes the oldest backups of the series in `folder`, after the backup with the name `newest` is complete. Those that are needed stay,
+/// and are returned.
 pub fn prune(
     folder: &Path,
     newest: &str,
     keep: NonZeroUsize,
     is_needed: impl Fn(&Path) -> bool,
-) -> io::Result<Vec<String>> {
-    let mut names = Vec::new();
-    for entry in fs::read_dir(folder)? {
-        let entry = entry?;
-        if is_backup(&entry.path()) && !is_needed(&entry.path()) {
-            names.extend(entry.file_name().into_string());
-        }
-    }
-    let cluster_of = |name: &str| LogReader::open(&folder.join(name)).and_then(|log| log.cluster()).ok().flatten();
-    let own = cluster_of(newest);
-    names.sort_unstable();
-    let of_series = names.iter().filter(|name| DateTime::strptime(NAME_FORMAT, name).is_ok());
-    let mut last_of_others =
-        HashMap::<_, _>::from_iter(of_series.filter_map(|name| Some((cluster_of(name)?, name.clone()))));
-    last_of_others.retain(|cluster, _| Some(*cluster) != own);
-    let (spared, deleted): (Vec<_>, Vec<_>) =
-        expired(names, newest, keep).into_iter().partition(|name| last_of_others.values().any(|last| last == name));
-    deleted.iter().try_for_each(|name| fs::remove_dir_all(folder.join(name)))?;
+) -> io::Result<Vec<PathBuf>> {
+    let names = list(folder).into_iter().filter_map(|path| path.file_name()?.to_str().map(str::to_owned));
+    let expired = expired(names.collect(), newest, keep).into_iter().map(|name| folder.join(name));
+    let (spared, deleted): (Vec<_>, Vec<_>) = expired.partition(|path| is_needed(path));
+    deleted.iter().try_for_each(fs::remove_dir_all)?;
     Ok(spared)
 }
 
@@ -170,6 +192,20 @@ mod tests {
         assert!(!extent(1, 5_001, Some(10), 130).may_replace(&empty), "the real one was restored");
         assert!(!extent(1, 5_001, None, 130).may_replace(&empty) && extent(2, 9, None, 130).may_replace(&real));
         assert!(!extent(1, 9, None, 130).may_replace(&real), "an older backup of the same cluster was restored");
+    }
+
+    #[test]
+    fn time_orders_only_the_histories_of_a_cluster_and_not_the_logs_of_one_history() {
+        let extent = |cluster, term, last, time| {
+            let (origin, cluster) = (ClusterId(1), ClusterId(cluster));
+            Extent { origin, cluster, last: Index(last), term: Term(term), time, founded_at: None }
+        };
+        let with_a_fast_clock = extent(1, 2, 50, 900);
+        let never_committed = extent(1, 1, 70, 100);
+        let (newest, restored) = (extent(1, 2, 60, 200), extent(2, 2, 10, 300));
+        let choose = |all: &[Extent]| keep_newest_of_each_cluster(all.to_vec(), |extent| *extent);
+        assert_eq!(choose(&[newest, with_a_fast_clock, never_committed]), [newest]);
+        assert_eq!(choose(&[restored, newest, with_a_fast_clock]), [restored]);
     }
 
     #[test]

@@ -86,21 +86,30 @@ fn new_folder(parent: &Path, reason: &str) -> Result<PathBuf, StorageError> {
     }
 }
 
-/// Deletes what was set aside in `parent` before the `forget` entry `record`.
-pub(crate) fn delete_earlier(parent: &Path, record: ForgetRecord) -> Result<(), StorageError> {
+/// Returns what was set aside in the folder `parent`, sorted by name.
+pub fn list_set_aside(parent: &Path) -> Result<Vec<PathBuf>, StorageError> {
+    let mut paths = Vec::new();
     for entry in fs::read_dir(parent).map_err(StorageError::io("read", parent))? {
         let entry = entry.map_err(StorageError::io("read", parent))?;
-        let path = entry.path();
-        if !entry.file_name().as_encoded_bytes().starts_with(PREFIX.as_bytes()) {
-            continue;
+        if entry.file_name().as_encoded_bytes().starts_with(PREFIX.as_bytes()) {
+            paths.push(entry.path());
         }
+    }
+    paths.sort_unstable();
+    Ok(paths)
+}
+
+/// Deletes what was set aside in `parent` before the `forget` entry `record`.
+pub(crate) fn delete_earlier(parent: &Path, record: ForgetRecord) -> Result<(), StorageError> {
+    for path in list_set_aside(parent)? {
         if time_of(&path)? >= record.time {
             log::warn!("{} stays, because it is newer than the last `forget`; the next one deletes it", path.display());
             continue;
         }
-        let is_folder = entry.file_type().is_ok_and(|kind| kind.is_dir());
+        let is_folder = fs::symlink_metadata(&path).is_ok_and(|found| found.is_dir());
         let removed = if is_folder { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
         removed.map_err(StorageError::io("remove", &path))?;
+        log::info!("deleted {}, which was set aside", path.display());
     }
     Ok(())
 }

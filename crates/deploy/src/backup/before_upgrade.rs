@@ -1,65 +1,84 @@
-//! The backup that `plainsong upgrade` takes before the first restart into a new release. It is the only way back once all replicas run
-//! that release, so its name keeps it out of the daily series.
+//! The backup that `plainsong upgrade` and `plainsong apply` take before they start a replica with a new release. It is the only way back
+//! once all replicas run that release, so its name keeps it out of the daily series.
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use chat::NEWEST_FORMAT;
+use chat::prelude::*;
 use plainsong_command::Failure;
 use plainsong_command::access::routes;
 use plainsong_command::output::{self, column, confirm};
+use plainsong_command::report::Report;
 use plainsong_command::shell::Shell;
 use plainsong_server::config::{Config, ReplicaConfig};
-use plainsong_storage::is_backup;
+use plainsong_storage::CurrentState;
 use plainsong_storage::series::{self, Extent};
+use serde::{Deserialize, Serialize};
 
-use super::fetch::first_success;
+use super::hosts::{first_with_sound_log, keep_furthest};
 use super::{Source, folder_of_host};
 use crate::releases::Release;
+use crate::restore::inventory::LogEnd;
 use crate::tasks::{Task, Worker};
 
 /// What the operator must know before an upgrade.
 pub(crate) const NO_RETURN: &str = "once the last replica runs the new release, the only way back is to restore a backup from before: \
     see \"Rolling back\" in docs/hosting/upgrades.md";
 
-/// A host of the cluster.
+/// A host that has data of the cluster.
 pub(crate) struct Host<'a> {
     pub replica: &'a ReplicaConfig,
     pub shell: Shell,
     pub installed: Release,
-    /// The release of its replica, if that answers.
-    pub running: Option<Release>,
-    pub is_restarted: bool,
+    /// Its replica's answer to `status`.
+    pub report: Option<&'a Report>,
+    /// Whether the command starts or restarts its replica.
+    pub is_started: bool,
+}
+
+/// A backup that a host has taken.
+#[derive(Deserialize, Serialize)]
+pub(crate) struct Kept {
+    path: PathBuf,
+    /// Its last entry, if its log had to be cut.
+    cut_at: Option<u64>,
 }
 
 impl Host<'_> {
-    fn worker(&self) -> Result<Worker<'_>, Failure> {
-        Worker::new(self.replica, &self.shell, self.installed)
+    fn run<T: serde::de::DeserializeOwned>(&self, task: &Task) -> Result<T, Failure> {
+        Worker::new(self.replica, &self.shell, self.installed)?.run(task)
     }
 
-    fn place(&self, path: &Path) -> String {
-        column(&format!("{}:{}", self.replica.host, path.display()))
+    fn serves(&self) -> bool {
+        self.report.is_some_and(|report| report.leader.is_some())
+    }
+
+    /// Returns how far its log reaches, if its data is in the format of an earlier release.
+    fn measure_older_data(&self) -> Option<Extent> {
+        self.run::<Option<LogEnd>>(&Task::MeasureOlder).ok()?.map(Extent::from)
     }
 }
 
-/// Takes the backup if a restart brings one of the `hosts` to a later release, and says where it is. If the upgrade has begun, that of an
-/// earlier run is enough. If it cannot be taken, the operator is asked, unless `yes`.
+/// Takes the backup if the command brings one of the `hosts` to a later release, and says where it is. Each part of an upgrade takes it
+/// anew, because the way back loses what was written since. If it cannot be taken, the operator is asked, unless `yes`.
 pub(crate) fn ensure(hosts: &[Host<'_>], yes: bool) -> Result<(), Failure> {
-    let rises = |host: &&Host<'_>| host.is_restarted && host.running.is_some_and(|running| running < host.installed);
-    let Some(new) = hosts.iter().filter(rises).map(|host| host.installed).max() else { return Ok(()) };
+    let Some(new) = new_release(hosts) else { return Ok(()) };
     output::print_stderr(NO_RETURN);
-    let has_begun = hosts.iter().any(|host| host.running == Some(new));
-    let able = Vec::from_iter(hosts.iter().filter(|host| host.running.is_some() && host.installed == new));
-    let earlier = able.iter().filter(|_| has_begun).find_map(|host| {
-        let found = host.worker().and_then(|worker| worker.run::<Option<PathBuf>>(&Task::FindKept));
-        Some(host.place(&found.ok()??))
-    });
+    let mut able = Vec::from_iter(hosts.iter().filter(|host| host.installed == new));
+    if hosts.iter().any(Host::serves) {
+        able.retain(|host| host.serves());
+    } else {
+        able = keep_furthest(able, |host| host.measure_older_data());
+    }
     let take = |host: &&Host<'_>| {
-        let worker = host.worker()?;
         output::print_stderr(&format!("waiting for a backup on {}", host.replica.host));
-        Ok(host.place(&worker.run::<PathBuf>(&Task::Keep)?))
+        let Kept { path, cut_at } = host.run(&Task::Keep)?;
+        Ok((column(&format!("{}:{}", host.replica.host, path.display())), cut_at))
     };
-    match earlier.map_or_else(|| first_success(&able, take), Ok) {
-        Ok(place) => output::print_stderr(&format!(
+    match first_with_sound_log(&able, take, |(_, cut_at)| *cut_at) {
+        Ok((place, _)) => output::print_stderr(&format!(
             "the backup from before the upgrade is {place}; delete it when you no longer need the way back"
         )),
         Err(failure) => {
@@ -72,125 +91,147 @@ pub(crate) fn ensure(hosts: &[Host<'_>], yes: bool) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Takes it on the host of replica `id`, and returns its path. It replaces that of an earlier run, because it has all of that.
-pub(crate) fn take_here(file: &Path, config: &Config, id: u16) -> Result<PathBuf, Failure> {
+/// Returns the release to which the command brings the cluster, if that is a later one. If no replica runs, only the data can tell.
+fn new_release(hosts: &[Host<'_>]) -> Option<Release> {
+    let oldest_running = hosts.iter().filter_map(|host| host.report.map(Release::running)).min();
+    let rises = |host: &&Host<'_>| match host.report.map(Release::running).or(oldest_running) {
+        Some(before) => before < host.installed,
+        None => host.measure_older_data().is_some(),
+    };
+    hosts.iter().filter(|host| host.is_started).filter(rises).map(|host| host.installed).max()
+}
+
+/// Takes it on the host of replica `id`.
+pub(crate) fn take_here(file: &Path, config: &Config, id: u16) -> Result<Kept, Failure> {
     routes::use_for_file(file);
     take_in(&folder_of_host(file), &Source::of(file, config, id))
 }
 
-/// Returns the one that an earlier run has taken on the host of replica `id`.
-pub(crate) fn find_here(file: &Path, config: &Config, id: u16) -> Option<PathBuf> {
-    find_in(&folder_of_host(file), &config.replica_dir(id)).into_iter().max()
+/// Returns where the log in the data directory `dir` ends, if its cluster has not enabled the format of this release.
+pub(crate) fn measure_older(dir: &Path) -> Option<LogEnd> {
+    let format = CurrentState::open(dir, Duration::ZERO).ok()?.store().format_version();
+    Extent::of(dir).ok()?.filter(|_| format < NEWEST_FORMAT).map(LogEnd::from)
 }
 
 fn name_prefix() -> String {
     format!("before-{}-", Release::own())
 }
 
-/// Leaves out those from before a restore, which have messages that the data directory `dir` lacks.
-fn find_in(folder: &Path, dir: &Path) -> Vec<PathBuf> {
-    let cluster_of = |dir: &Path| Some(Extent::of(dir).ok()??.cluster);
-    let is_wanted = |path: &PathBuf| {
-        path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(name_prefix().as_bytes()))
-            && is_backup(path)
-            && cluster_of(path) == cluster_of(dir)
-    };
-    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_wanted).collect()
-}
-
-fn take_in(folder: &Path, source: &Source<'_>) -> Result<PathBuf, Failure> {
-    let earlier = find_in(folder, &source.dir);
-    let path = folder.join(name_prefix() + &series::new_name());
+/// The new one replaces those of earlier runs, unless they have something that it lacks, as one from before a restore does.
+fn take_in(folder: &Path, source: &Source<'_>) -> Result<Kept, Failure> {
+    let mut earlier = series::list_all(folder);
     source.require_space(folder)?;
-    source.take(&path)?;
+    let taken = source.take(&folder.join(name_prefix() + &series::new_name()))?;
+    let new = taken.backup;
+    earlier.retain(|path| {
+        let is_named =
+            path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(name_prefix().as_bytes()));
+        let is_covered = |old: Extent| old.cluster == new.extent.cluster && old.reach() <= new.extent.reach();
+        is_named
+            && !new.is_cut
+            && taken.missing.is_empty()
+            && Extent::of(path).is_ok_and(|old| old.is_some_and(is_covered))
+    });
     earlier.iter().try_for_each(fs::remove_dir_all)?;
-    Ok(path)
+    Ok(Kept { cut_at: new.is_cut.then_some(new.extent.last.0), path: new.path })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::testkit::{FakeHosts, store};
+    use plainsong_storage::is_backup;
 
-    fn replica(dir: PathBuf, cluster: u64) -> Source<'static> {
-        store(&dir, cluster, &[]);
-        Source { dir, replica: None }
-    }
+    use super::*;
+    use crate::testkit::{FILE, FakeHosts, spoil_entry, store};
+
+    const OLD: &str = "0.1.0";
 
     #[test]
-    fn an_upgrade_has_one_backup_outside_the_series_however_often_it_is_repeated() {
-        let root = tempfile::tempdir().expect("a temporary folder");
-        let folder = root.path().join("backups");
-        let [source, before_a_restore] = [1, 2].map(|cluster| replica(root.path().join(cluster.to_string()), cluster));
-        // Two backups of one second would have the same name.
-        let take_long_ago = |source, year: u32| {
-            let aged = folder.join(format!("before-{}-{year}", Release::own()));
-            fs::rename(take_in(&folder, source).expect("taken"), &aged).expect("renamed");
-            aged
-        };
-        let (other, first) = (take_long_ago(&before_a_restore, 2001), take_long_ago(&source, 2000));
-        assert_eq!(find_in(&folder, &source.dir), std::slice::from_ref(&first));
-        let second = take_in(&folder, &source).expect("taken");
-        assert_eq!([&other, &first, &second].map(|path| is_backup(path)), [true, false, true]);
-        assert!(series::list(&folder).is_empty() && plainsong_storage::backup_age(&source.dir).is_none());
+    fn a_backup_replaces_only_those_of_the_upgrade_that_have_nothing_more() {
+        let with_file = format!("ann#2|{FILE}|5|ann|x");
+        let commands = ["|1|ann", "|1|bob", &with_file];
+        // The earlier backup is of cluster 1, and has one command.
+        for (name, cluster, count, is_damaged, stays) in [
+            (name_prefix() + "2000", 1, 1, false, false),
+            ("monday".to_owned(), 1, 2, false, true),
+            (name_prefix() + "2000", 2, 2, false, true),
+            (name_prefix() + "2000", 1, 0, false, true),
+            (name_prefix() + "2000", 1, 2, true, true),
+            (name_prefix() + "2000", 1, 3, false, true),
+        ] {
+            let root = tempfile::tempdir().expect("a temporary folder");
+            let [folder, before, now] = ["backups", "before", "now"].map(|name| root.path().join(name));
+            store(&before, 1, &commands[..1]);
+            Source { dir: before, replica: None }.take(&folder.join(&name)).expect("taken");
+            store(&now, cluster, &commands[..count]);
+            if is_damaged {
+                spoil_entry(&now, commands[0]);
+            }
+            let kept = take_in(&folder, &Source { dir: now.clone(), replica: None }).expect("taken");
+            assert!(is_backup(&kept.path) && kept.cut_at.is_some() == is_damaged);
+            assert_eq!(is_backup(&folder.join(&name)), stays, "{name} {cluster} {count} {is_damaged}");
+            assert!(series::list(&folder).is_empty() && plainsong_storage::backup_age(&now).is_none());
+            assert_eq!(measure_older(&now), None);
+        }
+    }
+
+    /// Lets [`ensure`] run for hosts with these running and installed releases. `-` stands for a stopped replica, `new` for this release,
+    /// and `?` after it for a replica without a leader. Returns whether it succeeds.
+    fn goes_on(fake: &FakeHosts, releases: [(&str, &str); 3], is_started: bool, yes: bool) -> bool {
+        let name = |release: &str| release.replace("new", &Release::own().to_string());
+        let reports = Vec::from_iter(releases.iter().zip(1..).map(|((running, _), id)| {
+            let (running, leader) = running.strip_suffix('?').map_or((*running, 1), |running| (running, 0));
+            let lines = [format!("detail|{id}|release|{}", name(running)), format!("ok|status|{id}|{leader}|7|1")];
+            Report::parse("00ff", &lines).filter(|_| running != "-")
+        }));
+        let hosts =
+            fake.config.replicas.iter().zip(releases).zip(&reports).map(|((replica, (_, installed)), report)| Host {
+                replica,
+                shell: fake.shell(replica),
+                installed: Release::parse(&name(installed)).expect("a release"),
+                report: report.as_ref(),
+                is_started,
+            });
+        ensure(&Vec::from_iter(hosts), yes).is_ok()
     }
 
     #[test]
     fn the_operator_is_asked_only_if_a_backup_for_a_later_release_has_failed() {
-        let config = Config::parse(b"secret_file: s\nreplicas: [{id: 1, host: a.example, port: 1, internal_port: 2}]");
-        let replica = &config.expect("it is valid").replicas[0];
-        let [old, new] = [Release::parse("0.9.0").expect("a release"), Release::own()];
-        let goes_on = |running, installed, yes| {
-            let shell =
-                Shell::remote(&plainsong_command::shell::template::ReplicaLocation::of(replica), "false {host}");
-            let host = Host {
-                replica,
-                shell: shell.expect("it is safe"),
-                installed,
-                running: Some(running),
-                is_restarted: true,
-            };
-            ensure(&[host], yes).is_ok()
-        };
-        assert!(goes_on(new, new, false) && goes_on(new, old, false) && goes_on(old, new, true));
+        let goes_on = |running, installed, yes| goes_on(&FakeHosts::new(), [(running, installed); 3], true, yes);
+        assert!(goes_on("new", "new", false) && goes_on("new", OLD, false) && goes_on(OLD, "new", true));
+        assert!(goes_on("-", "new", false), "no host has said that its data is older");
         // At a terminal, the question would wait for an answer.
-        assert!(std::io::IsTerminal::is_terminal(&std::io::stdin()) || !goes_on(old, new, false));
+        assert!(std::io::IsTerminal::is_terminal(&std::io::stdin()) || !goes_on(OLD, "new", false));
     }
 
     #[test]
-    fn neither_another_backup_nor_an_incomplete_one_is_that_of_the_upgrade() {
-        let root = tempfile::tempdir().expect("a temporary folder");
-        let folder = root.path().join("backups");
-        let source = replica(root.path().join("1"), 1);
-        source.take(&folder.join("monday")).expect("taken");
-        store(&folder.join(name_prefix()), 1, &[]);
-        assert_eq!(find_in(&folder, &source.dir), Vec::<PathBuf>::new());
-    }
-
-    #[test]
-    fn the_first_running_host_with_the_new_release_takes_it_unless_an_earlier_run_has() {
+    fn each_part_of_an_upgrade_lets_the_first_serving_host_with_a_sound_log_take_it() {
         let fake = FakeHosts::new();
-        for host in ["a", "b", "c"] {
-            fake.answer(host, &"/backup", b"");
+        for (host, cut_at) in [("a", None), ("b", Some(5)), ("c", None)] {
+            fake.answer(host, &Kept { path: "/backup".into(), cut_at }, b"");
         }
-        let [old, new, later] = ["0.9.0", &Release::own().to_string(), "99.0.0"].map(Release::parse);
-        // For each host, the running release and the installed one.
-        for (releases, is_restarted, tasks) in [
-            ([(old, new); 3], true, "a Keep"),
-            ([(old, new); 3], false, ""),
-            ([(None, new), (old, old), (old, new)], true, "c Keep"),
-            ([(old, new), (new, new), (old, new)], true, "a FindKept"),
-            ([(new, new), (new, later), (new, new)], true, ""),
+        let [waits, is_done] = [(OLD, "new"), ("new", "new")];
+        for (releases, is_started, tasks) in [
+            ([waits; 3], true, "a Keep"),
+            ([waits; 3], false, ""),
+            ([waits, is_done, waits], true, "a Keep"),
+            ([is_done; 3], true, ""),
+            ([("-", "new"), is_done, is_done], true, ""),
+            ([("-", "new"), (OLD, OLD), waits], true, "c Keep"),
+            ([("0.1.0?", "new"), waits, waits], true, "b Keep, c Keep"),
         ] {
-            let hosts = fake.config.replicas.iter().zip(releases).map(|(replica, (running, installed))| Host {
-                replica,
-                shell: fake.shell(replica),
-                installed: installed.expect("a release"),
-                running,
-                is_restarted,
-            });
-            ensure(&Vec::from_iter(hosts), true).expect("it goes on");
+            assert!(goes_on(&fake, releases, is_started, true));
             assert_eq!(fake.take_tasks(), tasks, "{releases:?}");
         }
+    }
+
+    #[test]
+    fn if_no_replica_runs_the_host_with_the_newest_log_of_an_earlier_format_takes_it() {
+        let fake = FakeHosts::new();
+        for (host, last) in [("a", 4), ("b", 5), ("c", 4)] {
+            fake.answer(host, &LogEnd { last, ..LogEnd::default() }, b"");
+        }
+        goes_on(&fake, [("-", "new"); 3], true, true);
+        let tasks = fake.take_tasks();
+        assert!(tasks.ends_with("c MeasureOlder, b Keep"), "{tasks}");
     }
 }

@@ -9,7 +9,7 @@ use chat::{Millis, comma_separated};
 use plainsong_command::progress::ProgressLine;
 use plainsong_command::{Exit, Failure, output};
 use plainsong_server::config::Config;
-use plainsong_storage::{StorageError, check_backup, lost_files_of_backup, uses_of_files_in_backup};
+use plainsong_storage::{StorageError, lost_files_of_backup, uses_of_files_in_backup};
 use serde::{Deserialize, Serialize};
 
 use super::choice::{Candidate, RECOVER_ADVICE};
@@ -19,7 +19,7 @@ use super::losses::{Kind, Losses};
 use super::private_rooms::PrivateRooms;
 use super::replica::UNFINISHED_FILE;
 use super::settings::SavedSettings;
-use crate::backup::missing;
+use crate::backup::{check, missing};
 
 /// What a backup with the right checksums holds.
 #[derive(Default, Deserialize, Serialize)]
@@ -33,13 +33,14 @@ pub(crate) struct Contents {
 impl Contents {
     /// Reads all of a backup on this machine.
     pub fn verify(backup: &Candidate) -> Result<Self, StorageError> {
-        let path = &backup.path;
-        check_backup(path)?;
-        let lost = lost_files_of_backup(path, &mut ProgressLine::callback("checking files", "MiB", 20))?;
-        let mut uses = uses_of_files_in_backup(path, &lost)?;
-        uses.retain(|(_, messages)| !messages.is_empty());
-        let inventory = Inventory::of(path, backup.end)?.unwrap_or_default();
-        Ok(Self { settings: SavedSettings::read(path), inventory, lost_files: missing::list(&uses) })
+        let settings = SavedSettings::read(&backup.path);
+        check(&backup.path)?.read_repaired(|path| {
+            let lost = lost_files_of_backup(path, &mut ProgressLine::callback("checking files", "MiB", 20))?;
+            let mut uses = uses_of_files_in_backup(path, &lost)?;
+            uses.retain(|(_, messages)| !messages.is_empty());
+            let inventory = Inventory::of(path, backup.end)?.unwrap_or_default();
+            Ok(Self { settings, inventory, lost_files: missing::list(&uses) })
+        })
     }
 }
 

@@ -7,17 +7,17 @@ use chat::Millis;
 use plainsong_command::{Exit, Failure, output};
 use plainsong_server::config::Config;
 use plainsong_server::text::size;
-use plainsong_storage::series::{self, Extent};
-use plainsong_storage::{StorageError, describe_backup};
+use plainsong_storage::{Backup, StorageError, is_backup, series};
 use serde::{Deserialize, Serialize};
 
 use super::inventory::LogEnd;
+use crate::backup::{check, describe_repair};
 use crate::status::backups::ago;
 
 /// The advice to an operator whose data may not be lost after all.
 pub(crate) const RECOVER_ADVICE: &str = "`plainsong recover` goes on from a replica that still has its data: see \"A lost majority\" in docs/hosting/backups.md";
 
-/// A backup that could be restored. Its checksums are not verified yet.
+/// A backup that can be restored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct Candidate {
     /// The host that has it, unless that is this machine.
@@ -27,30 +27,50 @@ pub(crate) struct Candidate {
     pub cluster: String,
     pub end: LogEnd,
     pub bytes: u64,
+    /// What the operator must know if its log or its state is not whole.
+    pub flaw: Option<String>,
 }
 
-/// Returns the backup at `path`, or else the newest one of each cluster in the series there.
+impl From<Backup> for Candidate {
+    fn from(backup: Backup) -> Self {
+        let cut = backup
+            .is_cut
+            .then(|| format!("the log was cut after entry {}, because the replica's was damaged", backup.applied));
+        let flaw = backup.damage.as_ref().map(|damage| describe_repair(damage, &backup)).or(cut);
+        Self {
+            host: None,
+            end: backup.extent.into(),
+            path: backup.path,
+            cluster: backup.cluster,
+            bytes: backup.bytes,
+            flaw,
+        }
+    }
+}
+
+/// Returns the backup at `path`, or else those in that folder that reach furthest.
 pub(crate) fn find(path: &Path) -> Result<Vec<Candidate>, StorageError> {
-    let in_series = series::list(path);
-    let found = if in_series.is_empty() {
-        describe_backup(path)?;
-        // If the log cannot be read, the checksums name the damaged file.
-        let extent = Extent::of(path).or_else(|error| plainsong_storage::check_backup(path).and(Err(error)))?;
-        Vec::from_iter(extent.map(|extent| (path.to_owned(), extent)))
-    } else {
-        series::newest_of_each_cluster(&in_series, |backup, error| {
-            output::print_stderr(&format!("warning: {} is left out: {error}", backup.display()));
-        })
-    };
-    let describe = |(path, extent): (PathBuf, Extent)| {
-        let backup = describe_backup(&path)?;
-        Ok(Candidate { host: None, path, cluster: backup.cluster, end: extent.into(), bytes: backup.bytes })
-    };
-    found.into_iter().map(describe).collect()
+    let inside = series::list_all(path);
+    if is_backup(path) || inside.is_empty() {
+        return Ok(vec![check(path)?.into()]);
+    }
+    let mut last_error = None;
+    let found = series::find_furthest(&inside, None, |backup| {
+        let checked = check(backup).inspect_err(|error| {
+            output::print_stderr(&format!("warning: {} is left out: {}", backup.display(), error.without_advice()));
+        });
+        checked.map_err(|error| last_error = Some(error)).ok()
+    });
+    match last_error {
+        Some(error) if found.is_empty() => Err(error),
+        _ => Ok(found.into_iter().map(Candidate::from).collect()),
+    }
 }
 
-/// Returns the backup with the newest entry among those that were `found` at `path`. Fails if they are of several clusters.
-pub(crate) fn choose(found: Vec<Candidate>, path: &Path) -> Result<Candidate, Failure> {
+/// Returns the backup with the newest entry among those that were `found` at `path`, and warns of its flaw. Fails if they are of several
+/// clusters.
+pub(crate) fn choose(mut found: Vec<Candidate>, path: &Path) -> Result<Candidate, Failure> {
+    found.sort_by_key(|backup| backup.flaw.is_none());
     let mut newest = series::keep_newest_of_each_cluster(found, |backup| backup.end.into());
     if newest.len() > 1 {
         let each = String::from_iter(newest.iter().map(|backup| format!("  {}\n", backup.describe())));
@@ -62,7 +82,11 @@ pub(crate) fn choose(found: Vec<Candidate>, path: &Path) -> Result<Candidate, Fa
         );
         return Err(Failure::new(Exit::Failed, why));
     }
-    newest.pop().ok_or_else(|| StorageError::NoBackup(path.to_owned()).into())
+    let chosen = newest.pop().ok_or_else(|| StorageError::NoBackup(path.to_owned()))?;
+    if let Some(flaw) = &chosen.flaw {
+        output::print_stderr(&output::column(&format!("warning: in {}, {flaw}", chosen.place())));
+    }
+    Ok(chosen)
 }
 
 impl Candidate {
@@ -106,9 +130,11 @@ impl Candidate {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::backup::Source;
+    use crate::testkit::store;
 
     fn backup(host: &str, name: &str, origin: u64, time: u64) -> Candidate {
-        let end = LogEnd { origin, time, ..LogEnd::default() };
+        let end = LogEnd { origin, cluster: origin, time, ..LogEnd::default() };
         Candidate { host: Some(host.to_owned()), path: name.into(), end, ..Candidate::default() }
     }
 
@@ -126,5 +152,28 @@ mod tests {
         let why = choose(&found).expect_err("two clusters").to_string();
         assert!(why.contains("b:2030") && why.contains("a:empty: ") && !why.contains("a:2030"), "{why}");
         assert_eq!(choose(&[]).expect_err("there is none").exit(), Exit::NoInput);
+    }
+
+    #[test]
+    fn of_equal_backups_one_without_a_flaw_is_chosen() {
+        let flawed = Candidate { flaw: Some(String::new()), ..backup("b", "cut", 7, 1) };
+        assert_eq!(choose(vec![backup("a", "whole", 7, 1), flawed], Path::new("/b")).expect("one").place(), "a:whole");
+    }
+
+    #[test]
+    fn a_folder_stands_for_its_furthest_backup_that_can_be_restored_whatever_its_name() {
+        let root = tempfile::tempdir().expect("a temporary folder");
+        let folder = root.path().join("backups");
+        let names = ["2030-01-01-000000", "before-0.11.0-2030-01-02-000000"];
+        for (name, count) in names.into_iter().zip(1..) {
+            let dir = root.path().join(name);
+            store(&dir, 7, &["|1|ann", "|1|bob"][..count]);
+            Source { dir, replica: None }.take(&folder.join(name)).expect("taken");
+        }
+        for name in names.into_iter().rev() {
+            assert_eq!(find(&folder).expect("one is sound").pop().map(|found| found.path), Some(folder.join(name)));
+            std::fs::write(folder.join(name).join("log.db"), "").expect("written");
+        }
+        assert!(find(&folder).is_err_and(|error| error.is_damage()));
     }
 }

@@ -39,7 +39,8 @@ pub fn trim_archive(dir: &Path, archive: Option<&Path>) -> Result<Vec<PathBuf>, 
 pub(super) fn fill(backup: &Path, id: u16, config: &Config) -> Result<(Opened, usize), Failure> {
     let dir = config.replica_dir(id);
     let mut progress = ProgressLine::callback("copying files", "MiB", 20);
-    let (restored, lost) = plainsong_storage::restore(backup, &dir, ReplicaId(id), &mut progress)?;
+    let restored = crate::backup::check(backup)?;
+    let lost = plainsong_storage::restore(&restored, &dir, ReplicaId(id), &mut progress)?;
     let opened = plainsong_storage::open(&dir, ReplicaId(id), &restored.cluster)?;
     let phones = phones::warnings(&opened.state, SavedSettings::read(backup).config().as_ref(), config)?;
     for warning in settings::find_losses(backup, config).into_iter().chain(phones) {

@@ -25,6 +25,7 @@ use super::review::{self, Review};
 use super::target::Target;
 use super::watch::{offer_first_admin, query, wait_for};
 use super::{backups, fetch, preflight, rollout};
+use crate::backup::before_upgrade;
 use crate::status;
 
 /// The text at the end of `--help`.
@@ -125,6 +126,10 @@ pub(super) fn apply(args: &RolloutArgs, file: &Path, config: &Config, mut edits:
         paging::confirm_removal(&targets, config)?;
         review::confirm_login_change(&targets, &reports, config)?;
     }
+    if !args.is_restore {
+        back_up_before_upgrade(args, &targets, &reports, &config.digest(file))
+            .map_err(|failure| failure.within(UNCHANGED))?;
+    }
     let verdict = VerdictBefore::read(&targets, &reports, config)?;
     edits.write(file)?;
     if is_elsewhere(&targets) && via::choose(file, None).is_none() {
@@ -183,6 +188,28 @@ pub(super) fn apply(args: &RolloutArgs, file: &Path, config: &Config, mut edits:
         status::conclude(&[], file)?;
     }
     offer_first_admin(file, config)
+}
+
+/// A replica that is started or restarted gets the release that its host has installed. `digest` is that of the settings to apply.
+fn back_up_before_upgrade(
+    args: &RolloutArgs,
+    targets: &[Target<'_>],
+    reports: &[Report],
+    digest: &str,
+) -> Result<(), Failure> {
+    let outdated = rollout::to_restart(reports, digest);
+    let hosts = targets.iter().filter(|target| target.found.has_data).map(|target| {
+        let report = reports.iter().find(|report| report.answered_by == target.id());
+        let is_started = report.is_none() || outdated.contains(&target.id());
+        before_upgrade::Host {
+            replica: target.replica,
+            shell: target.shell.clone(),
+            installed: target.installed,
+            report,
+            is_started,
+        }
+    });
+    before_upgrade::ensure(&Vec::from_iter(hosts), args.yes)
 }
 
 /// Checks the files, the cluster and every host. Returns the hosts, and the replicas' answers to `status`.

@@ -5,12 +5,13 @@
 
 pub(crate) mod backups;
 mod certificates;
+mod damage;
 pub(crate) mod files;
 pub(crate) mod paging;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::{self, Path};
+use std::path::{self, Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use chat::{Millis, comma_separated};
@@ -22,6 +23,7 @@ use plainsong_command::{Exit, Failure, block_on, output};
 use plainsong_replica::paging::finding::Finding;
 use plainsong_replica::replica::cluster::foreign::FOREIGN_REPLICA_DETAIL;
 use plainsong_server::config::{Config, FIREWALL_FILE, PACKAGED_FILE};
+use plainsong_server::server::host_files::{ARCHIVE_SET_ASIDE_DETAIL, SET_ASIDE_DETAIL};
 use tokio::time::{Instant, interval};
 
 /// How long to keep asking before the cluster is reported as not serving. An election and its first heartbeats take less time.
@@ -31,7 +33,7 @@ const ELECTION_WAIT_MAX: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The cluster id that a replica reports before it belongs to a cluster.
-const BLANK: &str = "-";
+pub(crate) const BLANK: &str = "-";
 
 /// The advice to an operator about attached files that no replica has.
 pub const LOST_FILES_ADVICE: &str = "copy the files from an earlier backup into the directory `files` of any replica, or erase their \
@@ -44,7 +46,7 @@ pub struct StatusArgs {
     #[arg(long = "server", value_name = "HOST:PORT")]
     pub servers: Vec<String>,
     /// Use exit codes for monitoring: 0 if the cluster can survive a failure; 1 if the next failure would stop it, a link is broken, a
-    /// second cluster is running, an attached file is lost, an automatic certificate is not renewed or paging has a problem; 2
+    /// second cluster is running, a log is damaged, an attached file is lost, an automatic certificate is not renewed or paging has a problem; 2
     /// if it cannot serve clients
     #[arg(long)]
     pub check: bool,
@@ -87,6 +89,11 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
     }
     if args.check && !report.broken_links.is_empty() {
         return Err(Failure::new(Exit::WARNING, format!("a link is broken: {}", links::ADVICE)));
+    }
+    if args.check
+        && let Some(why) = damage::of_logs(&all).next()
+    {
+        return Err(Failure::new(Exit::WARNING, why.trim_end()));
     }
     if args.check && lost_files(&all).is_some() {
         return Err(Failure::new(
@@ -151,6 +158,21 @@ pub async fn for_report(file: &Path) -> Result<String, Failure> {
     Ok(report.table(servers.replication) + &equal + &host_lines(&servers, file, &all).0 + &warnings)
 }
 
+/// Returns the folders that the running replicas have set aside, with the id of each one's replica.
+pub async fn set_aside_folders(file: &Path, config: &Config) -> Result<Vec<(u16, PathBuf)>, Failure> {
+    let mut folders = Vec::new();
+    for (_, report) in reports(&Servers::of_config(file)?, file).await.unwrap_or_default() {
+        let Ok(id) = u16::try_from(report.answered_by) else { continue };
+        let places =
+            [(SET_ASIDE_DETAIL, Some(config.replica_dir(id))), (ARCHIVE_SET_ASIDE_DETAIL, config.archive_dir(id))];
+        for (detail, parent) in places {
+            let names = report.own_detail(detail).unwrap_or_default().split_terminator('/');
+            folders.extend(names.map(|name| (id, parent.clone().unwrap_or_default().join(name))));
+        }
+    }
+    Ok(folders)
+}
+
 /// Returns the best report and those of all replicas, as soon as the best says that the cluster serves, or else after
 /// [`ELECTION_WAIT_MAX`].
 async fn wait_for_report(servers: &Servers, file: &Path) -> Result<(Report, Vec<Report>), String> {
@@ -184,8 +206,8 @@ pub(super) async fn reports(servers: &Servers, file: &Path) -> Result<Vec<(Strin
     Ok(reports)
 }
 
-/// Returns the warnings that need the reports of all replicas: about a `tls_port` that is not open yet, certificates, a second cluster, lost
-/// files, disk space and paging.
+/// Returns the warnings that need the reports of all replicas: about a `tls_port` that is not open yet, certificates, a second cluster,
+/// damaged logs, lost files, disk space and paging.
 fn warnings(reports: &[Report], findings: &[Finding]) -> String {
     let closed = comma_separated(reports.iter().filter(|report| report.lacks_tls).map(|report| report.answered_by));
     let next = "clients with this config reach it only after its restart (`plainsong upgrade --help`)";
@@ -195,6 +217,7 @@ fn warnings(reports: &[Report], findings: &[Finding]) -> String {
         .into_iter()
         .chain(certificates)
         .chain(second_cluster(reports))
+        .chain(damage::of_logs(reports))
         .chain(lost_files(reports))
         .chain(low_space(reports))
         .chain(findings.iter().map(paging::line))

@@ -145,8 +145,8 @@ fn check_and_back_up(
             Err(_) if !is_restarted => continue,
             installed => installed.map_err(unchanged)?,
         };
-        let running = reports.iter().find(|report| report.answered_by == id).map(Release::running);
-        hosts.push(Host { replica, shell, installed, running, is_restarted });
+        let report = reports.iter().find(|report| report.answered_by == id);
+        hosts.push(Host { replica, shell, installed, report, is_started: is_restarted });
     }
     refuse_outdated(hosts.iter().map(|host| (&*host.replica.host, host.installed)), reports).map_err(unchanged)?;
     before_upgrade::ensure(&hosts, args.yes)

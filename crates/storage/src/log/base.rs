@@ -8,7 +8,7 @@
 
 use std::path::Path;
 
-use plainsong_consensus::{Base, Boot, Checkpoint, FoundingState, Index, Member, ReplicaId, Snapshot};
+use plainsong_consensus::{Base, Boot, Checkpoint, Entry, FoundingState, Index, Member, ReplicaId, Snapshot};
 use rusqlite::{Connection, TransactionBehavior, params};
 
 use super::meta::{self, FILE, Meta};
@@ -95,6 +95,20 @@ fn holds(conn: &Connection, base: &Base) -> Result<bool, StorageError> {
 
 fn reset(conn: &Connection, meta: &mut Meta, snapshot: &Snapshot) -> Result<(), StorageError> {
     let Snapshot { base, named, cluster, .. } = snapshot;
+    // The replica that offers a snapshot belongs to an existing cluster.
+    meta.founding = FoundingState::Sealed;
+    meta.cluster_id = *cluster;
+    begin_after(conn, meta, base, named)?;
+    meta::save(conn, meta)
+}
+
+/// Leaves the log with no entry after `base`, and with the `named` entries as those that name the voters. The caller saves `meta`.
+pub(super) fn begin_after(
+    conn: &Connection,
+    meta: &mut Meta,
+    base: &Base,
+    named: &[Entry],
+) -> Result<(), StorageError> {
     conn.execute("DELETE FROM entries WHERE idx > ?1", [Num(base.index.0)])?;
     conn.execute_batch("DELETE FROM terms; DELETE FROM memberships;")?;
     conn.execute("INSERT INTO terms (term, first_idx) VALUES (?1, ?2)", params![Num(base.term.0), Num(base.index.0)])?;
@@ -103,9 +117,5 @@ fn reset(conn: &Connection, meta: &mut Meta, snapshot: &Snapshot) -> Result<(), 
         rows::insert(conn, std::slice::from_ref(entry))?;
         conn.execute("INSERT INTO memberships (idx) VALUES (?1)", [Num(entry.index.0)])?;
     }
-    // The replica that offers a snapshot belongs to an existing cluster.
-    meta.founding = FoundingState::Sealed;
-    meta.cluster_id = *cluster;
-    meta::save_base(conn, meta, base)?;
-    meta::save(conn, meta)
+    meta::save_base(conn, meta, base)
 }

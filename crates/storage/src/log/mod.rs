@@ -26,6 +26,7 @@ mod reader;
 mod recover;
 mod rewrite;
 mod rows;
+mod salvage;
 #[cfg(test)]
 mod tests;
 mod views;
@@ -52,6 +53,7 @@ pub(super) use recover::{open, peek, random_incarnation};
 pub(super) use rewrite::cut_and_rewrite;
 #[doc(hidden)]
 pub use rows::LogRow;
+pub(super) use salvage::Salvage;
 
 /// The bytes of entries between two checkpoints. Each distance is drawn at random, because all replicas append the same entries, and with
 /// equal distances they would all wait for their disks at the same moment.

@@ -7,14 +7,21 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use plainsong_consensus::{Base, Body, Boot, ClusterId, Entry, Founding, HardState, Index, Member, Term};
+use plainsong_consensus::{
+    Base, Body, Boot, ClusterId, Entry, Founding, FoundingState, HardState, Index, Member, Term,
+};
 use rusqlite::Connection;
 
 use super::check::Checker;
-use super::{meta, rows};
+use super::{meta, recover, rows};
 use crate::db;
 use crate::error::StorageError;
 use crate::number::{Num, number};
+
+/// The bytes of entries after which a step of a scrub ends.
+const SCRUB_BYTES: usize = 4 << 20;
+/// How many entries are checked between two reports of progress.
+const ENTRIES_PER_REPORT: u64 = 1 << 12;
 
 /// A read-only view of a replica's log.
 #[derive(Debug)]
@@ -183,15 +190,7 @@ impl LogReader {
         } else {
             return Ok(None);
         };
-        let sql = "SELECT min(idx), max(idx) FROM memberships WHERE idx <= ?1";
-        let (first, newest): (Option<Num>, Option<Num>) =
-            moment.query_row(sql, [Num(at.0)], |row| Ok((row.get(0)?, row.get(1)?)))?;
-        let mut named = Vec::new();
-        for Num(index) in [first, newest].into_iter().flatten() {
-            if named.last().is_none_or(|entry: &Entry| entry.index.0 < index) {
-                named.extend(rows::page(&moment, Index(index), Index(index), 0)?);
-            }
-        }
+        let named = rows::naming_voters(&moment, at)?;
         Ok(Some(SnapshotLogInfo { base, named, cluster }))
     }
 
@@ -201,21 +200,62 @@ impl LogReader {
         seen.check_index_tables(&self.conn, last)
     }
 
-    /// Checks up to `rows_max` entries, starting at `from`: their crcs, that none is missing, and that terms never decrease.
+    /// Checks up to `rows_max` entries, starting at `from`: their crcs, that none is missing, and that terms never decrease. It checks fewer
+    /// if they are long.
     pub fn scrub(&self, from: Index, rows_max: u64) -> Result<ScrubProgress, StorageError> {
         self.in_read_transaction(|conn, base| {
             let from = from.max(base.next());
-            let to = Index(from.0.saturating_add(rows_max.max(1) - 1));
+            let last = last(conn)?;
+            let to = Index(from.0.saturating_add(rows_max.max(1) - 1)).min(last);
             let mut end = None;
+            let mut bytes = 0;
             // It starts one entry early, so that steps overlap and no pair goes unseen.
             let after = rows::visit(conn, from.prev().max(base.next()), to, |entry| {
+                bytes += if entry.index < from { 0 } else { entry.size() };
                 end = Some(entry);
-                true
+                bytes < SCRUB_BYTES
             })?;
+            if after <= to && bytes < SCRUB_BYTES {
+                return Err(StorageError::Damaged { index: after, what: "it is missing" });
+            }
             check_term_start(conn, end.as_ref())?;
-            let more = after > to && last(conn)? >= after;
-            Ok(ScrubProgress { rows: after.0.saturating_sub(from.0), next: more.then_some(after) })
+            Ok(ScrubProgress { rows: after.0.saturating_sub(from.0), next: (after <= last).then_some(after) })
         })
+    }
+
+    /// Checks every entry of a log that no replica writes, all that a start reads, and the file's pages. `on_read` gets the number of
+    /// entries that are checked, and that of all.
+    pub(crate) fn check_whole(&self, on_read: &mut dyn FnMut(u64, u64)) -> Result<(), StorageError> {
+        self.in_read_transaction(|conn, base| {
+            let last = last(conn)?;
+            let mut seen = Checker::default();
+            let mut order = Ok(());
+            rows::visit(conn, base.next(), last, |entry| {
+                if entry.index.0 % ENTRIES_PER_REPORT == 0 {
+                    on_read(entry.index.0 - base.0, last.0 - base.0);
+                }
+                order = seen.check_entry(&entry);
+                order.is_ok()
+            })?;
+            order?;
+            seen.check_index_tables(conn, last)?;
+            check_start(conn)?;
+            db::check_pages(conn, meta::FILE)
+        })
+    }
+
+    /// Checks all that a start reads: the newest entries, those that name the voters, and the small tables.
+    pub fn check_start(&self) -> Result<(), StorageError> {
+        self.in_read_transaction(|conn, _| check_start(conn))
+    }
+
+    /// Returns whether the replica knows that the founding of its cluster is complete.
+    pub(crate) fn is_sealed(&self) -> Result<bool, StorageError> {
+        Ok(self.meta()?.is_some_and(|meta| meta.founding == FoundingState::Sealed))
+    }
+
+    pub(super) fn connection(&self) -> &Connection {
+        &self.conn
     }
 }
 
@@ -241,6 +281,11 @@ fn last_older(conn: &Connection, age: Duration, base: Index, upto: Index) -> Res
         }
     }
     Ok(old)
+}
+
+fn check_start(conn: &Connection) -> Result<(), StorageError> {
+    let meta = meta::load(conn)?.ok_or_else(|| StorageError::corrupt(meta::FILE, "it has no tables"))?;
+    recover::read(conn, &meta).map(drop)
 }
 
 fn inode(path: &Path) -> Option<u64> {

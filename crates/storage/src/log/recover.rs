@@ -58,26 +58,33 @@ impl LogStartup for LogFile<'_> {
 
 fn open_file(dir: &Path, replica: ReplicaId, cluster: &str) -> Result<(LogStore, Recovered), StorageError> {
     let (conn, meta) = start(&mut LogFile { dir, replica, cluster })?;
-    let base = meta::load_base(&conn)?;
-    let tail = check_tail(&conn, &base)?;
-    let (memberships, record) = memberships(&conn)?;
+    let (recovered, tail) = read(&conn, &meta)?;
+    let base = recovered.base;
+    let swept = base::swept(&conn, &base)?;
+    Ok((LogStore::new(conn, Head { meta, tail, base, swept }), recovered))
+}
+
+/// Reads and checks what a start needs.
+pub(super) fn read(conn: &Connection, meta: &Meta) -> Result<(Recovered, Tail), StorageError> {
+    let base = meta::load_base(conn)?;
+    let tail = check_tail(conn, &base)?;
+    let (memberships, record) = memberships(conn)?;
     let recovered = Recovered {
         me: meta.me(),
         boot: meta.boot,
         hard_state: meta.hard_state,
         founding: meta.founding,
         base,
-        term_starts: term_starts(&conn, &base, tail)?,
+        term_starts: term_starts(conn, &base, tail)?,
         last: tail.last,
         memberships,
         record,
         cluster: meta.cluster_id,
         applied: Index(0),
-        peer_runs: peer_runs(&conn)?,
-        views: views::load(&conn)?,
+        peer_runs: peer_runs(conn)?,
+        views: views::load(conn)?,
     };
-    let swept = base::swept(&conn, &base)?;
-    Ok((LogStore::new(conn, Head { meta, tail, base, swept }), recovered))
+    Ok((recovered, tail))
 }
 
 /// Creates what is missing and counts this start, in one synced transaction.

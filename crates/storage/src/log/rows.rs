@@ -131,6 +131,21 @@ pub(super) fn base_at(conn: &Connection, index: Index, digest: u64) -> Result<Ba
     Ok(Base { index, term: entry.term, time: entry.time, digest })
 }
 
+/// Returns the founding record, and the entry that names the voters as of the entry `at`.
+pub(super) fn naming_voters(conn: &Connection, at: Index) -> Result<Vec<Entry>, StorageError> {
+    let sql = "SELECT min(idx), max(idx) FROM memberships WHERE idx <= ?1";
+    let (first, newest): (Option<Num>, Option<Num>) =
+        conn.query_row(sql, [Num(at.0)], |row| Ok((row.get(0)?, row.get(1)?)))?;
+    let mut named = Vec::new();
+    for Num(index) in [first, newest].into_iter().flatten() {
+        if named.last().is_none_or(|entry: &Entry| entry.index.0 < index) {
+            let entry = page(conn, Index(index), Index(index), 0)?.pop();
+            named.push(entry.ok_or(StorageError::Damaged { index: Index(index), what: "it is missing" })?);
+        }
+    }
+    Ok(named)
+}
+
 /// Looks up the term of an entry in the table `terms`.
 pub(super) fn listed_term(conn: &Connection, index: Index) -> Result<Option<Term>, StorageError> {
     let sql = "SELECT term FROM terms WHERE first_idx <= ?1 ORDER BY first_idx DESC LIMIT 1";

@@ -67,6 +67,12 @@ impl StateView {
         self.0.owner.belongs_to(owner)
     }
 
+    /// Checks every row, and the file's pages.
+    pub(crate) fn check_whole(&self) -> Result<(), StorageError> {
+        db::check_pages(&self.0.conn, schema::FILE).map_err(StorageError::of_state)?;
+        self.0.verify_rows()
+    }
+
     /// Returns the first table in which this state differs from `right`, which has applied the same entries. Every row is read, which also
     /// verifies its checksum.
     pub fn first_difference(&self, right: &StateStore) -> Result<Option<Difference>, StorageError> {
