@@ -3,14 +3,14 @@
 use std::fs;
 use std::process::Command;
 
+use chat::OLDEST_PEER_RELEASE as PREVIOUS;
+
 use crate::machines::{self, Internet, Machine};
 use crate::manual::scripts;
 use crate::network::enclosed;
 use crate::released_programs::released_program;
 use crate::run;
 use crate::site::{ADDRESSES, Site};
-
-const PREVIOUS: &str = "0.9.0";
 
 fn install(site: &Site<'_>, script: &str) {
     site.operator().run(&format!("sudo sh -ec 'cd /root; {script}'"));
@@ -40,24 +40,32 @@ fn an_upgrade_takes_a_backup_that_the_previous_release_restores() {
         let laptop = site.operator();
         laptop.run("plainsong forget");
         site.request("send|#log|before the upgrade", "ok|");
+        laptop.run("printf 'RemoteCommand tmux attach\nRequestTTY force\n' >> ~/.ssh/config");
 
         install(&site, "dpkg --install plainsong_*.deb");
         for host in &site.hosts {
             host.run("mkdir -p /var/backups/plainsong; mount -t tmpfs -o size=4k small /var/backups/plainsong");
         }
-        let refused = laptop.check("plainsong upgrade", 1, "to confirm, use --yes");
-        assert!(refused.contains("could fill the disk") && !refused.contains("restarting"), "{refused}");
+        laptop.run("cp config.yaml ../config.yaml; sed -i 's/connections_per_address: 2000/connections_per_address: 3000/' config.yaml");
+        for command in ["plainsong apply", "cp ../config.yaml .; plainsong upgrade"] {
+            let refused = laptop.check(command, 1, "to confirm, use --yes");
+            assert!(refused.contains("could fill the disk") && !refused.contains("restarting"), "{refused}");
+        }
         site.run_at("each host", "umount /var/backups/plainsong");
         let first = laptop.check("plainsong upgrade --pause 1 --only 2", 0, "the only way back");
-        let place = first.split_once("before the upgrade is ").and_then(|(_, rest)| rest.split(';').next());
-        let place = place.unwrap_or_else(|| panic!("{first}"));
-        site.note("the upgrade", &(first.clone() + &laptop.check("plainsong upgrade --pause 1 --only 1,3", 0, place)));
+        site.request("send|#log|between its parts", "ok|");
+        let second = laptop.check("plainsong upgrade --pause 1 --only 1,3", 0, "the only way back");
+        let place = second.split_once("before the upgrade is ").and_then(|(_, rest)| rest.split(';').next());
+        let place = place.unwrap_or_else(|| panic!("{second}"));
+        site.note("the upgrade", &(first + &second));
         site.request("send|#log|after the upgrade", "ok|");
 
         let steps = ["**1. Fetch a backup", "**2. Install the previous", "**3. Restore the backup from"];
         let [fetch, downgrade, restore] = steps.map(|step| scripts(step)[0]);
         site.note("the fetch", &site.run_at(fetch.0, fetch.1));
         assert!(has_text(laptop, "~/after-the-upgrade", "after the upgrade"));
+        // The previous release cannot use such a config.
+        laptop.run("sed -i '/^RemoteCommand/d; /^RequestTTY/d' ~/.ssh/config");
         install(&site, &downgrade.1.replace("./FILE.deb", "--reinstall ./previous/*.deb"));
         let restore = restore.1.replace("HOST:BACKUP", place);
         site.note("the way back", &laptop.run(&format!("{restore} --yes")));
@@ -65,7 +73,9 @@ fn an_upgrade_takes_a_backup_that_the_previous_release_restores() {
         for (host, id) in site.hosts.iter().zip(1..) {
             host.check("plainsong --version", 0, PREVIOUS);
             let has = |text| has_text(host, &format!("-i {id}"), text);
-            assert!(has("before the upgrade") && has("back again") && !has("after the upgrade"));
+            assert!(
+                has("before the upgrade") && has("between its parts") && has("back again") && !has("after the upgrade")
+            );
         }
     });
 }

@@ -1,5 +1,6 @@
 //! Disks, damage, backups and removal.
 
+pub mod backups;
 pub mod busy_replicas;
 pub mod damage;
 pub mod data_directories;
