@@ -16,6 +16,7 @@ use plainsong_deploy::backup::missing::{self, FETCHED_WITHIN};
 use plainsong_deploy::status::LOST_FILES_ADVICE;
 use plainsong_migration::MigrationError;
 use plainsong_migration::export::{ExportSummary, Period, Selection, write_markdown, write_zip};
+use plainsong_platform::disk;
 use plainsong_storage::{CurrentState, FileStore};
 
 use super::backup::is_serving;
@@ -120,12 +121,12 @@ fn write_file(state: CurrentState, selection: &Selection, dir: &Path, to: &Path)
     let mut on_progress = ProgressLine::callback("exporting", "messages and files", 0);
     let summary = write_zip(state.store(), selection, now, &mut open, part.as_file(), &mut on_progress)?;
     drop(state);
-    part.as_file().sync_all().map_err(cannot_write)?;
+    disk::sync(part.as_file()).map_err(cannot_write)?;
     part.persist_noclobber(to).map_err(|lost| match lost.error.kind() {
         ErrorKind::AlreadyExists => exists(to),
         _ => cannot_write(lost.error),
     })?;
-    File::open(folder).and_then(|folder| folder.sync_all()).map_err(cannot_write)?;
+    File::open(folder).and_then(|folder| disk::sync(&folder)).map_err(cannot_write)?;
     Ok(summary)
 }
 

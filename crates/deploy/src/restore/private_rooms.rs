@@ -11,8 +11,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use plainsong_platform::disk;
 use plainsong_storage::series::Extent;
-use plainsong_storage::{CurrentState, StateView};
+use plainsong_storage::{CurrentState, StateView, list_set_aside};
 use serde::{Deserialize, Serialize};
 
 use super::history::History;
@@ -67,17 +68,16 @@ pub(super) fn note_path(backup: &Path) -> PathBuf {
 pub(super) fn write_note(backup: &Path, names: &BTreeSet<String>) -> io::Result<()> {
     let path = note_path(backup);
     fs::write(&path, String::from_iter(names.iter().flat_map(|name| [name, "\n"])))?;
-    [&*path, backup].into_iter().try_for_each(|written| fs::File::open(written)?.sync_all())
+    [&*path, backup].into_iter().try_for_each(|written| disk::sync(&fs::File::open(written)?))
 }
 
 /// Returns the folders in `dir` that may have its newest data, if it does not have that itself: the one whose log ends last, and, if it has
 /// no log, those whose logs cannot be read.
 fn newer_folders(dir: &Path) -> Vec<PathBuf> {
-    let recency = |path: &Path| Extent::of(path).ok().flatten().map(|extent| extent.recency());
+    let recency = |path: &Path| Extent::of(path).ok().flatten().map(|extent| (extent.time, extent.last));
     let own = recency(dir);
-    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-    let folders = entries.filter(|entry| entry.file_name().as_encoded_bytes().starts_with(b"set-aside-"));
-    let folders = Vec::from_iter(folders.map(|entry| (recency(&entry.path()), entry.path())));
+    let folders =
+        Vec::from_iter(list_set_aside(dir).unwrap_or_default().into_iter().map(|path| (recency(&path), path)));
     let newest = folders.iter().map(|(recency, _)| *recency).max().filter(|newest| *newest > own);
     let is_wanted = |recency: Option<_>| if recency.is_none() { own.is_none() } else { Some(recency) == newest };
     folders.into_iter().filter(|(recency, _)| is_wanted(*recency)).map(|(_, path)| path).collect()
