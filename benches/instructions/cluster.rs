@@ -200,6 +200,7 @@ impl Host {
             listings: ListingPool::default(),
             idle: None,
             send_only: false,
+            keeps_alerts: false,
         };
         let id = SessionId(self.clients.len() as u64);
         let backlog = Backlog::default();

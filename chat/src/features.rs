@@ -256,6 +256,8 @@ features! {
 
     /// `@pager` sends a person on call the link to a message that mentions them in a public room which they have not joined.
     OnCallLinks = 21,
+    /// The alerts, pages and taps that a replica has kept without a majority can be logged.
+    PagingAlone = 21,
     /// A restore can make a room private, whoever owns it.
     RestoredPrivacy = 21,
 }

@@ -135,6 +135,7 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
         Command::ShownPushes(shown) => shown.apply(storage, index)?,
         Command::Paging(record) => record.apply(storage, entry)?,
         Command::Phone(record) => record.apply(storage, entry)?,
+        Command::Kept(kept) => kept.apply(storage, entry)?,
         Command::Tell(account) => entry.send_pager_message(storage, *account)?,
         Command::Expire(now) => retention::expire(storage, now.clamped_to(newest_before(index)), entry)?,
     })

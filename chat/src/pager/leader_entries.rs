@@ -361,7 +361,7 @@ fn read_hold(fields: &str) -> Option<LeaderRecord> {
 }
 
 /// Triggers acknowledged incidents again, each with a new round.
-fn expire_acknowledgements<S: Storage>(
+pub(super) fn expire_acknowledgements<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     room: &Room,

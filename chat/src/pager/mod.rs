@@ -37,6 +37,8 @@
 //!
 //! [`callers`] page a room of which they are no members, and are told who answers.
 //!
+//! A replica without a majority pages [`alone`].
+//!
 //! [`health`] reads whether a room can page, and [`notices`] tell the room when that changes. [`direct_messages`] reach one person.
 //!
 //! Each folder has the types, rules and queries of its subject. [`request`] and [`leader_entries`] dispatch to them, and [`queries`]
@@ -54,6 +56,7 @@
 //!
 //! Other rules reach the pager only through the functions of [`chat_changes`], for example when a member leaves.
 
+mod alone;
 mod arguments;
 mod callers;
 mod calls;
@@ -79,6 +82,9 @@ mod storage;
 mod tests;
 mod values;
 
+pub use alone::draft::{DraftChange, DraftEntry, DraftScope, Drafted, LonePage};
+pub use alone::entries::{Gap, KeptAlert, KeptEntry};
+pub use alone::names::FIRST_DRAFT_INDEX;
 pub use arguments::{
     AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, NamedTargets, PagingSetting,
     Period, ShiftsRequest, Until,

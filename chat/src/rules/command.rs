@@ -44,9 +44,9 @@ use crate::requests::numbers::{ACK, BROADCAST, COMPANY, CREATE, DELETE, ERASE, P
 use crate::rules::notices::ActivityKind;
 use crate::types::import::IMPORT;
 use crate::{
-    AccountChange, AccountId, AgreedTime, Change, CompanyEntry, Erasure, File, IdRange, ImportRecord, Key, LeaderEntry,
-    Mentions, MessageExtras, MessageId, MessageIds, Millis, Name, OnCallMention, PasswordFingerprint, PasswordHash,
-    PhoneEntry, Pushed, ReadMark, Redemption, ShownPushes, SubscriptionId, Text, TicketHash, split_field,
+    AccountChange, AccountId, AgreedTime, Change, CompanyEntry, Erasure, File, IdRange, ImportRecord, KeptEntry, Key,
+    LeaderEntry, Mentions, MessageExtras, MessageId, MessageIds, Millis, Name, OnCallMention, PasswordFingerprint,
+    PasswordHash, PhoneEntry, Pushed, ReadMark, Redemption, ShownPushes, SubscriptionId, Text, TicketHash, split_field,
 };
 
 /// Replaces the principal in an operator's command. No principal equals it, because it has no `#`.
@@ -133,6 +133,8 @@ pub enum Command {
     Paging(LeaderEntry),
     /// Records what has become of a page to a phone.
     Phone(Box<PhoneEntry>),
+    /// An alert, a page or a tap that a replica has kept while it could store nothing.
+    Kept(Box<KeptEntry>),
     /// `@pager` sends this account its next direct message, if one is due.
     Tell(AccountId),
     /// Tells every replica to rewrite its files without the content that was removed before this entry.
@@ -185,6 +187,7 @@ impl fmt::Display for Command {
             | Command::FirstAdminLink(_)
             | Command::Paging(_)
             | Command::Phone(_)
+            | Command::Kept(_)
             | Command::Tell(_)
             | Command::Expire(_) => {
                 f.write_char('|')?;
@@ -303,6 +306,7 @@ impl Command {
             "expire" => {
                 Command::Expire(AgreedTime { time: Millis(number::parse(first)?), upto: number::parse(second?)? })
             }
+            KeptEntry::OP => Command::Kept(Box::new(KeptEntry::parse(args)?)),
             PhoneEntry::OP => Command::Phone(Box::new(PhoneEntry::read(args)?)),
             "pushed" => Command::Pushed(Pushed(parse_pairs(args, SubscriptionId, MessageId)?)),
             SHOWN | CLEARED => {
@@ -345,6 +349,7 @@ impl Command {
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Phone(_)
+            | Command::Kept(_)
             | Command::Tell(_)
             | Command::Expire(_) => None,
         }
@@ -356,6 +361,7 @@ impl Command {
             return IMPORT;
         }
         let line = match self {
+            Command::Kept(kept) if let Some(command) = kept.command() => return command.name(),
             Command::Change { principal, change: Change::Monitor(monitor), .. } => {
                 let change = Change::Paging(monitor.request.clone());
                 Command::Change { principal: principal.clone(), key: None, change }.to_string()
@@ -391,6 +397,7 @@ impl Command {
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Phone(_)
+            | Command::Kept(_)
             | Command::Tell(_)
             | Command::Expire(_) => None,
         }
@@ -481,6 +488,7 @@ impl Command {
             }
             Command::Paging(record) => record.write(out),
             Command::Phone(record) => record.write(out),
+            Command::Kept(kept) => write!(out, "{}|{kept}", KeptEntry::OP),
             Command::Tell(account) => write!(out, "{TELL}|{account}"),
             Command::Forget => out.write_str(FORGET),
             Command::RevokeLinks => out.write_str(REVOKE_LINKS),

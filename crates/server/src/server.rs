@@ -61,6 +61,7 @@ use crate::actors::replicator::Replicator;
 use crate::actors::threads::away_command::AwayCommand;
 use crate::actors::threads::disk_space::DiskSpace;
 use crate::actors::threads::files::FileThreads;
+use crate::actors::threads::kept::KeptThreads;
 use crate::actors::threads::matcher::Matcher;
 use crate::actors::threads::paging_command::PagingCommand;
 use crate::actors::threads::prefetching::PrefetchPool;
@@ -411,6 +412,9 @@ impl OpenReplica<'_> {
         let index = state.index().map_err(no_reader)?;
         let names = state.names_reader().map_err(no_reader)?;
         let prefetcher = state.prefetcher().map_err(no_reader)?;
+        // A damaged entry only makes the state seem older.
+        let last_entry = (recovered.last > recovered.base.index).then(|| log.read(recovered.last, recovered.last, 1));
+        let last_entry = last_entry.and_then(Result::ok).unwrap_or_default();
         let dir = config.replica_dir(me.id.0);
         let reserve = Reserve::of(&dir);
         reserve.release_on_sigbus();
@@ -431,6 +435,9 @@ impl OpenReplica<'_> {
             .unwrap_or_default();
         let phones = (!services.is_empty())
             .then(|| PhoneCaller::start(services, web_url.clone(), authorities.clone(), events()));
+        let last_entry = chat::Millis(last_entry.first().map_or(recovered.base.time, |entry| entry.time));
+        let (kept, kept_thread) =
+            KeptThreads::start(&dir, last_entry, identity.clone(), authorities.clone(), events()).map_err(no_thread)?;
         let paging_command = config.oncall.program().map(|program| PagingCommand::start(program, web_url, events()));
         let hosts = from_config::push_hosts(config);
         let contact = config.push_contact().unwrap_or_default();
@@ -471,6 +478,7 @@ impl OpenReplica<'_> {
                 .map(|(url, _)| Watchdog::start(url, authorities, events()))
                 .transpose()
                 .map_err(no_thread)?,
+            kept,
             phones: phones.transpose().map_err(no_thread)?,
             pusher: pusher.transpose().map_err(no_thread)?,
             compaction: compaction.as_ref().map(|compaction| compaction.jobs.clone()),
@@ -507,7 +515,7 @@ impl OpenReplica<'_> {
         ));
 
         actix_rt::spawn(ready::report(replicator.clone().recipient()));
-        let mut threads = vec![log.thread, state_thread, matcher_thread, transfer.thread, space_thread];
+        let mut threads = vec![log.thread, state_thread, matcher_thread, transfer.thread, space_thread, kept_thread];
         threads.extend(file_threads);
         if let Some(compaction) = compaction {
             threads.push(compaction.thread);

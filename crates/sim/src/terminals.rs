@@ -171,6 +171,7 @@ fn session_config() -> SessionConfig {
         listings: ListingPool::default(),
         idle: None,
         send_only: false,
+        keeps_alerts: false,
     }
 }
 

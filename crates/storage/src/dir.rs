@@ -42,6 +42,9 @@ const INCARNATION_FILES: [&str; 7] =
 /// The files that do not depend on the data.
 const OF_THE_HOST: [&str; 3] = [LOCK, "addresses", "reserve"];
 
+/// The folder with the alerts that a replica could not store in the log.
+pub const KEPT_FOLDER: &str = "kept";
+
 /// The files of the state, which can be derived again from the log.
 const STATE: [&str; 3] = ["state.db", "state.db-wal", "state.db-shm"];
 

@@ -38,6 +38,7 @@ mod dir;
 mod error;
 mod files;
 mod forget;
+pub mod kept;
 mod log;
 mod number;
 mod replay;
@@ -83,7 +84,7 @@ pub use snapshot::{IncomingSnapshot, OutgoingSnapshot};
 pub use space::DiskUsage;
 pub use state::{
     Difference, Item, ItemKind, NamesReader, NamesView, Prefetcher, SEARCH_CANDIDATES_MAX, SearchCandidates,
-    SearchIndex, StateStore, StateView, StoredMessage, fingerprint, verify_index,
+    SearchIndex, StateDraft, StateStore, StateView, StoredMessage, fingerprint, verify_index,
 };
 
 /// A replica's opened data directory, with its log and its state, ready for use.

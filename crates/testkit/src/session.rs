@@ -42,6 +42,7 @@ pub fn config() -> SessionConfig {
         listings: ListingPool::default(),
         idle: None,
         send_only: false,
+        keeps_alerts: false,
     }
 }
 
@@ -245,6 +246,7 @@ pub fn word(what: &SessionOp) -> &'static str {
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Phone(_)
+            | Command::Kept(_)
             | Command::Tell(_)
             | Command::Expire(_),
         ) => "mark?",

@@ -153,7 +153,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             },
             Command::Redeem(_) | Command::Company(_) => EntryKind::Admin,
             Command::Pushed(_) | Command::ShownPushes(_) => EntryKind::Push,
-            Command::Paging(_) | Command::Phone(_) => EntryKind::Oncall,
+            Command::Paging(_) | Command::Phone(_) | Command::Kept(_) => EntryKind::Oncall,
             Command::Mark { .. } => EntryKind::Mark,
             Command::ActivityRecord { .. } => EntryKind::Notice,
             Command::Expire(_) => EntryKind::Expire,
@@ -175,6 +175,7 @@ fn concerns(command: &Command, account: &Name) -> bool {
         | Command::Ticket { principal, .. }
         | Command::Ack { principal, .. } => principal.name == *account,
         Command::Change { principal, change, .. } => principal.name == *account || change.concerns(account),
+        Command::Kept(kept) => kept.command().is_some_and(|command| concerns(command, account)),
         Command::Company(company) => company.name == *account,
         Command::Redeem(redemption) => redemption.name == *account,
         Command::Import(record) => record.step.concerns(account),

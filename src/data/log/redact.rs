@@ -69,6 +69,7 @@ fn ends_with_secret(command: &Command) -> bool {
         Command::Phone(entry) => {
             !matches!(**entry, PhoneEntry::Acknowledged(_) | PhoneEntry::Covers(_) | PhoneEntry::Server(..))
         }
+        Command::Kept(kept) => kept.command().is_some_and(ends_with_secret),
         Command::Import(record) => matches!(record.step, ImportStep::Account { .. }),
         Command::Delete { .. }
         | Command::Send { .. }

@@ -20,6 +20,8 @@ use crate::{
 /// Each subject has its own incident, so that an answer to one does not cover the other.
 const MARGIN_KEY: &str = "lost-replica";
 const SPACE_KEY: &str = "low-space";
+/// Only a draft has an incident with this key.
+const OUTAGE_KEY: &str = "no-majority";
 
 tokens! {
     /// What a report says about the cluster.
@@ -118,7 +120,7 @@ fn latest_record<S: Storage>(storage: &S, room: AccountId, key: &str) -> Result<
 
 /// Returns whether the cluster has opened this incident about itself.
 pub(crate) fn is_report<S: Storage>(storage: &S, incident: &Incident) -> Result<bool, S::Error> {
-    Ok(incident.dedup.as_ref().is_some_and(|dedup| [MARGIN_KEY, SPACE_KEY].contains(&dedup.as_str()))
+    Ok(incident.dedup.as_ref().is_some_and(|dedup| [MARGIN_KEY, SPACE_KEY, OUTAGE_KEY].contains(&dedup.as_str()))
         && storage.first_account_named(&Name::pager())? == Some(incident.sender))
 }
 
@@ -152,7 +154,7 @@ impl ClusterReport {
         register_room(storage, room.id)?;
         match (self.condition, open_incident(storage, room.id, self.condition.key())?) {
             (ClusterCondition::AtRisk | ClusterCondition::LowSpace, open) => {
-                self.trigger(storage, entry, &room, open)?
+                trigger(storage, entry, &room, self.condition.key(), &self.text, open)?
             }
             (ClusterCondition::Reduced, _) => {
                 let person = storage.duty(room.id)?.on_call.or(room.owner);
@@ -167,38 +169,41 @@ impl ClusterReport {
         }
         Ok(())
     }
+}
 
-    /// The limit of unresolved incidents does not apply, because nothing could resolve an overflow incident.
-    fn trigger<S: Storage>(
-        &self,
-        storage: &mut S,
-        entry: &mut ApplyContext<'_>,
-        room: &Room,
-        open: Option<Incident>,
-    ) -> OrRefused<(), S> {
-        let pager = entry.pager(storage)?;
-        let plan = match open {
-            Some(incident) => TriggerPlan::Repeat(room.clone(), Box::new(incident)),
-            None => TriggerPlan::Open(
-                room.clone(),
-                Origin { dedup: Dedup::new(self.condition.key()).ok(), ..Origin::default() },
-            ),
-        };
-        lifecycle::trigger(
-            storage,
-            entry,
-            &pager,
-            plan,
-            &AlertText { text: self.text.clone(), mentions: Mentions::default() },
-        )?;
-        let Some(incident) = open_incident(storage, room.id, self.condition.key())? else { return Ok(()) };
-        let alerts = Some(AlertList::new([Alert::from_text(self.text.as_str())], 0));
-        // A lost replica must ring at once after a page about the disks.
-        let severity = Severity::new(if self.condition == ClusterCondition::LowSpace { "error" } else { "critical" });
-        let details = MonitorDetails { alerts, severity, ..MonitorDetails::default() };
-        let seen = details.observation(storage, Novelty::Ordinary, false);
-        Ok(interruptions::receive(storage, entry, room, &pager.name, incident, seen)?)
-    }
+/// Opens the incident with which a replica that pages alone reports that.
+pub(crate) fn open_outage<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    room: &Name,
+    text: &Text,
+) -> OrRefused<(), S> {
+    let room = storage.account_id(room)?.map_or(Ok(None), |id| storage.room(id))?;
+    room.map_or(Ok(()), |room| trigger(storage, entry, &room, OUTAGE_KEY, text, None))
+}
+
+/// The limit of unresolved incidents does not apply, because nothing could resolve an overflow incident.
+fn trigger<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    room: &Room,
+    key: &str,
+    text: &Text,
+    open: Option<Incident>,
+) -> OrRefused<(), S> {
+    let pager = entry.pager(storage)?;
+    let plan = match open {
+        Some(incident) => TriggerPlan::Repeat(room.clone(), Box::new(incident)),
+        None => TriggerPlan::Open(room.clone(), Origin { dedup: Dedup::new(key).ok(), ..Origin::default() }),
+    };
+    lifecycle::trigger(storage, entry, &pager, plan, &AlertText { text: text.clone(), mentions: Mentions::default() })?;
+    let Some(incident) = open_incident(storage, room.id, key)? else { return Ok(()) };
+    let alerts = Some(AlertList::new([Alert::from_text(text.as_str())], 0));
+    // A lost replica must ring at once after a page about the disks.
+    let severity = Severity::new(if key == SPACE_KEY { "error" } else { "critical" });
+    let details = MonitorDetails { alerts, severity, ..MonitorDetails::default() };
+    let seen = details.observation(storage, Novelty::Ordinary, false);
+    Ok(interruptions::receive(storage, entry, room, &pager.name, incident, seen)?)
 }
 
 impl fmt::Display for ClusterReport {

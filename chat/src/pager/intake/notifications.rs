@@ -6,7 +6,7 @@ use super::outages::{Decision, KeyHistory, Latest, Notification, Novelty, Origin
 use crate::limits::ORDERED_ALERTS_MAX;
 use crate::pager::conversions;
 use crate::pager::incidents::interruptions;
-use crate::pager::incidents::records::{alert_id, hash_text};
+use crate::pager::incidents::records::{self, alert_id, hash_text};
 use crate::pager::schedule::held::Holding;
 use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::context::{ApplyContext, OrRefused};
@@ -69,6 +69,17 @@ pub(crate) fn resolve_if_over<S: Storage>(
         entry.resolve_incident(storage, room, &incident, incident.sender)?;
     }
     Ok(())
+}
+
+/// Returns whether a recovery has arrived between `time` and the incident's trigger, so that anything older belongs to another outage.
+pub(crate) fn follows_recovery_after<S: Storage>(
+    storage: &S,
+    incident: &Incident,
+    time: Millis,
+) -> Result<bool, S::Error> {
+    let Some(key) = records::of(storage, incident)?.alert else { return Ok(false) };
+    let history = read_history(storage, incident.room, key)?.0;
+    Ok(history.is_firing && history.recovery.is_some_and(|recovery| recovery.arrival.earliest > time))
 }
 
 /// Returns the history of a key, and whether it has a row.

@@ -26,6 +26,8 @@ pub struct PageSummary {
     pub lines: Vec<PageLine>,
     /// How many other incidents have each severity. `None` stands for all further ones.
     pub counted: Vec<(Option<Severity>, usize)>,
+    /// What is added if a replica sends the page alone. If that withholds the text, no incident is listed.
+    pub alone: Option<crate::LonePage>,
     /// The index of the newest entry that has made an incident due, or brought it a new alert.
     pub as_of: u64,
     /// The urgency of the most urgent incident.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::taps::{awaits_test, covered_incidents, recipient, waiting_incidents};
+use crate::pager::alone;
 use crate::pager::incidents::records::unanswered_flap;
 use crate::pager::schedule::room_schedule::{everyone, schedule};
 use crate::requests::rooms::membership::room_and_membership;
@@ -119,10 +120,13 @@ fn needs_answer<S: Storage>(
 ) -> Result<bool, S::Error> {
     let Some(room) = page.room else { return Ok(false) };
     let is_in_maintenance = storage.duty(room)?.hold.is_some_and(|hold| hold.reason == HoldReason::Maintenance);
+    let is_free = |incident: &Incident| !(is_in_maintenance && incident.can_be_held());
+    if page.names_alerts() {
+        return alone::taps::is_awaited(storage, page, is_free);
+    }
     let covered = covered_incidents(storage, page)?;
     let rings = |incident: &Incident| {
-        !(is_in_maintenance && incident.can_be_held())
-            && covered.as_ref().is_none_or(|ids| ids.binary_search(&incident.id).is_ok())
+        is_free(incident) && covered.as_ref().is_none_or(|ids| ids.binary_search(&incident.id).is_ok())
     };
     Ok(!waiting_incidents(storage, page, rooms, rings, 1)?.is_empty())
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use crate::limits::{ARCHIVED_EVENTS_MAX, INCIDENT_EVENTS_MAX, INCIDENTS_MAX, PAGE_RECORDS_MAX};
+use crate::pager::alone;
 use crate::pager::arguments::IncidentSelector;
 use crate::pager::incidents::{lifecycle, records};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
@@ -50,6 +51,9 @@ pub(crate) fn apply<S: Storage>(
         record_test(storage, page.account, contact, (proven_at, entry.time))?;
     }
     let me = Principal { name: storage.name_of(page.account)?.ok_or(Refused(ErrCode::Forbidden))?, id: page.account };
+    if page.names_alerts() && storage.has_feature(Feature::PagingAlone) {
+        return alone::taps::apply(storage, entry, &me, page);
+    }
     let mut covered = None;
     let ids = match page.room.filter(|_| storage.has_feature(Feature::PageRecords)) {
         Some(room) => {
@@ -68,7 +72,7 @@ pub(crate) fn apply<S: Storage>(
 }
 
 /// Returns what the tap in the entry `index` has left of its page's incidents.
-fn count_results<S: Storage>(storage: &S, index: u64, covered: &[MessageId]) -> Result<Outcome, S::Error> {
+pub(crate) fn count_results<S: Storage>(storage: &S, index: u64, covered: &[MessageId]) -> Result<Outcome, S::Error> {
     let (mut acknowledged, mut paging) = (0, 0);
     for &id in covered {
         let Some(incident) = storage.incident(id)? else { continue };

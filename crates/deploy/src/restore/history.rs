@@ -109,6 +109,7 @@ pub(super) fn is_request(entry: &Entry) -> bool {
     match command_of(entry) {
         None => matches!(entry.body, Body::Command(_)),
         Some(Command::Phone(phone)) => matches!(*phone, PhoneEntry::Acknowledged(_)),
+        Some(Command::Kept(kept)) => kept.alert().is_some(),
         // The cluster writes these by itself.
         Some(
             Command::Paging(_)

@@ -51,6 +51,7 @@ pub fn affected_messages_max<S: MachineStorage>(storage: &S, entry: &Entry) -> R
         }
         Some(Command::Paging(entry)) => entry.rows() as u64,
         Some(Command::Phone(entry)) => entry.rows() as u64,
+        Some(Command::Kept(entry)) => entry.rows() as u64,
         Some(Command::Tell(_)) => chat::limits::SAVED_MAX as u64,
         Some(Command::Pushed(pushed)) => pushed.0.len() as u64,
         Some(Command::ShownPushes(shown)) => shown.pushes.len() as u64,

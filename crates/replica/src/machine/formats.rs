@@ -45,6 +45,7 @@ fn required_feature(command: &Command) -> Option<Feature> {
     match command {
         Command::Change { change, .. } => change.feature(),
         Command::Operator { change: AccountChange::MakePrivate, .. } => Some(Feature::RestoredPrivacy),
+        Command::Kept(_) => Some(Feature::PagingAlone),
         _ => None,
     }
 }

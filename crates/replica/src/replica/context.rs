@@ -7,6 +7,7 @@ use chat::MessageId;
 use plainsong_consensus::mode::Core;
 use plainsong_consensus::{Address, Format, Index, Input, Mode, NodeRole, ReplicaId, Term};
 
+use super::alone::draft::Draft;
 use super::cluster::condition::{Cluster, Readiness};
 use super::cluster::formats::ClusterFormats;
 use super::cluster::paging_health::PagingHealth;
@@ -32,6 +33,7 @@ pub(crate) struct Context {
     pub formats: ClusterFormats,
     pub paging_setups: PagingSetups,
     pub paging_health: PagingHealth,
+    pub draft: Draft,
     /// Whether an orderly shutdown has begun.
     pub is_stopping: bool,
     /// The I/O actions that the next call of `Replica::turn` returns, in order.
@@ -54,6 +56,7 @@ impl Context {
             formats: ClusterFormats::new(settings.me.id, settings.formats, settings.allowed),
             paging_setups: PagingSetups::new(settings.me.id, settings.paging.clone(), settings.is_in_container),
             paging_health: PagingHealth::default(),
+            draft: Draft::default(),
             is_stopping: false,
             actions: Vec::new(),
             to_peers: BTreeMap::new(),

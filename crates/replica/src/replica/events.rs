@@ -11,6 +11,8 @@ use plainsong_consensus::{
     Batch, Checkpoint, ClusterId, Entry, Index, Member, NodeStatus, Reader, ReplicaId, Run, Snapshot, Ticket,
 };
 
+use crate::replica::alone::draft::{DraftJob, DraftResult};
+use crate::replica::alone::{KeptAction, KeptEvent};
 use crate::replica::cluster::members::MemberDirectory;
 use crate::replica::cluster::operator_changes;
 use crate::replica::fair_use::user::User;
@@ -96,6 +98,8 @@ pub enum Event {
     WatchdogAnswered(Option<chat::ServiceFailure>),
     /// A result from the thread that calls ntfy and Pushover.
     Phone(PhoneEvent),
+    /// A result that concerns the entries which this replica or a peer has kept.
+    Kept(KeptEvent),
     /// The request that pushes this page to this subscription has ended.
     PagePushEnded(PageId, SubscriptionId, PushEnd),
     /// A test notification to this subscription has ended.
@@ -153,6 +157,8 @@ pub enum Action {
     PushPage(Box<PagePush>),
     /// A job for the thread that calls ntfy and Pushover.
     Phone(Box<PhoneAction>),
+    /// Store or pass on the entries that this replica has kept.
+    Kept(Box<KeptAction>),
     /// Log why a page is sent, delayed or skipped.
     ExplainPage(Box<PageReason>),
     /// Request `oncall.watchdog_url`.
@@ -239,6 +245,8 @@ pub enum StateJob {
     Sync,
     /// Answer a query from the present state, or from a later one. Users share the time for queries, so answers come in any order.
     Query(StateQuery),
+    /// Work on the draft. These jobs keep their order.
+    Draft(DraftJob),
 }
 
 /// A query for the state.
@@ -268,6 +276,8 @@ pub enum StateEvent {
     },
     /// The number of a query, its answer, and the index that the state had applied then.
     Answer(u64, Answer, Index),
+    /// The result of a job for the draft.
+    Draft(DraftResult),
     /// The state is durable up to this index, so no crash can take it further back.
     Synced(Index),
     /// The state is damaged, and will send no more events. This event is not the result of a particular job.

@@ -28,9 +28,11 @@
 //! | `tasks` | how the leader's work on a timer reads the state and writes to the log |
 //! | [`notifications`] | who is notified of unread messages, by Web Push or by the away command |
 //! | [`paging`] | who is paged for an incident, and when; which acknowledgements and job heartbeats have run out |
+//! | [`alone`] | what becomes of an alert that no replica can store, and when the pager goes on without a majority |
 //! | [`maintenance`] | retention, log compaction, snapshots, clocks, warnings and shutdown |
 //! | [`fair_use`] | how users share the time of this replica. Other threads use the same rules |
 
+pub mod alone;
 pub mod applying;
 pub mod cluster;
 mod context;
@@ -61,6 +63,7 @@ use plainsong_consensus::Mode;
 use plainsong_consensus::founding::Introduction;
 use plainsong_consensus::mode::Core;
 
+use alone::keepers::Keepers;
 use cluster::health::{HealthCheck, ReplicaHealth};
 use cluster::members::MemberDirectory;
 use cluster::membership::Members;
@@ -68,7 +71,7 @@ use cluster::peers::Peers;
 use context::Context;
 use delivery::Clients;
 use disks::DiskMonitor;
-use events::{Action, Event};
+use events::{Action, Event, StateJob};
 use files::FileReplication;
 use forgetting::Forgetting;
 use leadership::Leadership;
@@ -98,6 +101,7 @@ pub struct Replica {
     snapshots: Snapshots,
     forgetting: Forgetting,
     tasks: LeaderTasks,
+    keepers: Keepers,
     warnings: Warnings,
     shutdown: Shutdown,
     next_tick_at: Instant,
@@ -120,6 +124,7 @@ impl Replica {
             snapshots: Snapshots::new(settings.keep, now.at),
             forgetting: Forgetting::new(&settings.forgetting, now.at),
             tasks: LeaderTasks::new(&settings, now.at),
+            keepers: Keepers::default(),
             warnings: Warnings::default(),
             shutdown: Shutdown::default(),
             next_tick_at: now.at,
@@ -248,6 +253,9 @@ impl Replica {
     fn finish_turn(&mut self) {
         let cx = &mut self.cx;
         self.requests.query_state(cx, &mut self.state);
+        for job in std::mem::take(&mut cx.draft.jobs) {
+            self.state.send(cx, StateJob::Draft(job));
+        }
         self.files.advance_transfers(cx, &mut self.clients.registry);
         self.members.publish_removals(cx);
         self.send_lines();

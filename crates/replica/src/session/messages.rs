@@ -38,6 +38,8 @@ pub struct SessionRequest {
 pub enum SessionOp {
     /// A change of the state.
     Write(Command),
+    /// A change that no replica within reach could store. If this one keeps it, the answer is `UNKNOWN`.
+    Keep(Command),
     /// A linearizable read.
     Read(Query),
     /// A read of this replica's present state.

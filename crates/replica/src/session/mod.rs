@@ -116,4 +116,6 @@ pub struct SessionConfig {
     /// Whether the session only sends, as for an HTTP `POST`. It is sent no new messages or events, and its account does not count as
     /// online.
     pub send_only: bool,
+    /// Whether such a session is a monitor's last resort: it reads this replica's own state, and its alerts are kept.
+    pub keeps_alerts: bool,
 }

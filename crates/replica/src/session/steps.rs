@@ -23,6 +23,11 @@ impl SessionCore {
     /// Queues a request to the Replicator, and returns the slot that identifies its answer. Its timeout counts from `begun`.
     pub(super) fn ask(&mut self, begun: Instant, what: SessionOp) -> Slot {
         let slot = self.next_slot();
+        let what = match what {
+            SessionOp::Read(query) if self.config.keeps_alerts => SessionOp::ReadLocal(query),
+            SessionOp::Write(command) if self.config.keeps_alerts => SessionOp::Keep(command),
+            what => what,
+        };
         self.actions.requests.push(SessionRequest { slot, arrived: begun, what });
         slot
     }

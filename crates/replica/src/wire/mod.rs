@@ -34,6 +34,7 @@ pub mod forget;
 pub mod handshake;
 pub mod limits;
 mod lines;
+pub mod offer;
 pub mod operator;
 pub mod operator_reply;
 pub mod paging;

@@ -20,6 +20,8 @@ pub enum PagingLine {
     Outage(Channel, u64),
     /// Asks the receiver to poll ntfy for taps.
     PollTaps,
+    /// Whether the sender has kept pages or taps that are not in the log yet.
+    Kept(bool),
 }
 
 /// What one replica has found out about the services that paging needs.
@@ -120,6 +122,7 @@ variants!(PagingLine {
     "health" Health(report),
     "outage" Outage(channel, seconds),
     "poll-taps" PollTaps {},
+    "kept" Kept(has_entries),
 });
 
 variants!(AttemptEnd {

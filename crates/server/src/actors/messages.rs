@@ -20,6 +20,7 @@ use crate::actors::phones::PhoneCaller;
 use crate::actors::push::Pusher;
 use crate::actors::threads::away_command::AwayCommand;
 use crate::actors::threads::files::FileThreads;
+use crate::actors::threads::kept::KeptThreads;
 use crate::actors::threads::paging_command::PagingCommand;
 use crate::actors::threads::prefetching::PrefetchPool;
 use crate::actors::threads::store::StateAccess;
@@ -35,7 +36,7 @@ macro_rules! one_way {
 }
 pub(super) use one_way;
 
-one_way!(ActionTargets, AttachLink, SessionOpened, SessionUpdates, JobEnded);
+one_way!(ActionTargets, AttachLink, OfferCall, SessionOpened, SessionUpdates, JobEnded);
 
 /// The threads and actors that carry out the replica's actions. The start-up code sends this to the Replicator. All threads end once it is
 /// dropped.
@@ -52,6 +53,7 @@ pub struct ActionTargets {
     /// The thread that calls ntfy and Pushover, if either is set.
     pub phones: Option<PhoneCaller>,
     pub watchdog: Option<Watchdog>,
+    pub kept: KeptThreads,
     /// The thread that sends Web Push requests, unless `push.hosts` is empty.
     pub pusher: Option<Pusher>,
     /// The queue of the thread that prepares log compaction, if the log's size or age is limited.
@@ -78,6 +80,12 @@ pub struct SessionOpened {
     /// The client's address. Until it logs in, it shares the replica's time with all connections from that address.
     pub user: User,
     pub backlog: Backlog,
+}
+
+/// Passes the entries that a peer has offered to the Replicator. The answer says whether they are all in the log.
+pub struct OfferCall {
+    pub entries: Vec<chat::KeptEntry>,
+    pub answer: oneshot::Sender<bool>,
 }
 
 /// Asks the Replicator actor for the replica's health and statistics. The web port sends it for `/health` and `/metrics`.

@@ -15,6 +15,7 @@
 //! | [`files`](threads::files) | the files that are attached to messages | two threads |
 //! | [`away_command`](threads::away_command) | the programs for accounts that are away | its own thread |
 //! | [`paging_command`](threads::paging_command) | the programs that page people | its own thread |
+//! | [`kept`](threads::kept) | the files of kept alerts; their offers to peers | two threads |
 //! | [`watchdog`](threads::watchdog) | the requests to `oncall.watchdog_url` | its own thread |
 //! | [`phones`] | connections to ntfy and Pushover | its own thread |
 //! | [`push`] | connections to push services | its own thread |
@@ -45,6 +46,7 @@
 //! | Replicator → away command | an account that is away | `RUNNING_COMMANDS_MAX` | the next one waits |
 //! | Replicator → push | a push | [`ATTEMPTS_MAX`](plainsong_replica::replica::notifications::pushes::ATTEMPTS_MAX) | the next one waits |
 //! | Replicator → push | a test notification | [`OPEN_TESTS_MAX`](plainsong_replica::replica::notifications::test_notifications::OPEN_TESTS_MAX) | `BUSY` |
+//! | Replicator → kept | a file to write; an offer | [`KEPT_BYTES_MAX`](plainsong_replica::replica::alone::KEPT_BYTES_MAX); one offer | the entry stays only in memory |
 //! | Replicator → paging command | a page | [`COMMANDS_MAX`](plainsong_replica::replica::paging::COMMANDS_MAX) | the next one waits |
 //! | Replicator → push | the pushes of a page | those of [`PAGES_MAX`](plainsong_replica::replica::paging::PAGES_MAX) pages; [`push::PAGE_PUSHES_MAX`] are sent at once | the next one waits, and fails after 15 s |
 //! | web port → file threads | a part of a file | one per connection | the client waits |

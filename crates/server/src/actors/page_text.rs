@@ -9,8 +9,8 @@
 //! 41 incidents in #ops
 //! ```
 
-use chat::{PageLine, Severity, contains_words, shorten};
-use plainsong_replica::replica::paging::Page;
+use chat::{LonePage, PageLine, Severity, contains_words, shorten};
+use plainsong_replica::replica::paging::{Page, logged_id};
 
 use crate::text::{LINE_SEPARATOR, without_markup};
 
@@ -33,7 +33,20 @@ pub(super) struct PageText {
 }
 
 impl PageText {
-    pub fn new(Page { summary, count, room, .. }: &Page) -> Self {
+    pub fn new(page: &Page) -> Self {
+        let text = Self::of_incidents(page);
+        match page.summary.alone {
+            None => text,
+            Some(_) if page.summary.lines.is_empty() => Self {
+                title: "An alert needs you".to_owned(),
+                body: format!("{} It shows no text, because it has been cut off for a day.", LonePage::REMARK),
+                runbook: None,
+            },
+            Some(_) => Self { body: format!("{}\n{}", text.body, LonePage::REMARK), ..text },
+        }
+    }
+
+    fn of_incidents(Page { summary, count, room, .. }: &Page) -> Self {
         let (Some(first), [alert, others @ ..]) = (summary.lines.first(), &summary.alerts.alerts[..]) else {
             return Self::default();
         };
@@ -47,7 +60,8 @@ impl PageText {
             let named = Vec::from_iter(others.iter().filter(|other| !other.is_resolved).take(OTHER_ALERTS_MAX));
             lines.extend(named.iter().map(|other| format!("Also: {}", shorten(&other.title, OTHER_TITLE_BYTES_MAX))));
             let alerts = if first.firing > 1 { format!(", with {} alerts", first.firing) } else { String::new() };
-            lines.push(format!("Incident {} in {room}{alerts}", summary.lead));
+            let id = logged_id(summary.lead).map(|id| format!(" {id}")).unwrap_or_default();
+            lines.push(format!("Incident{id} in {room}{alerts}"));
         } else {
             lines.extend(summary.lines.iter().map(|line| with_prefix(line, &describe(line))));
             lines.extend(describe_counted(&summary.counted));

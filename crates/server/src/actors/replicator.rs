@@ -11,6 +11,7 @@ use actix::{Actor, AsyncContext, Context, Handler, MessageResult, Recipient};
 use foldhash::HashMap;
 use plainsong_consensus::ReplicaId;
 use plainsong_consensus::mode::Core;
+use plainsong_replica::replica::alone::{KeptAction, KeptEvent};
 use plainsong_replica::replica::cluster::duplicates::DuplicateDetector;
 use plainsong_replica::replica::cluster::operator_changes::OperatorAnswer;
 use plainsong_replica::replica::events::{Action, Event, StopReason};
@@ -19,7 +20,7 @@ use plainsong_replica::session::messages::SessionId;
 use tokio::sync::oneshot;
 
 use super::directory::Shared;
-use super::messages::{ActionTargets, ConditionRequest, SessionOpened, SessionUpdates, one_way};
+use super::messages::{ActionTargets, ConditionRequest, OfferCall, SessionOpened, SessionUpdates, one_way};
 use super::stopwatch::Stopwatch;
 use super::timer::{Timer, now};
 use crate::actors::envelope::Envelope;
@@ -36,6 +37,8 @@ pub struct Replicator {
     sessions: HashMap<SessionId, Recipient<SessionUpdates>>,
     /// The channels for the answers to pending admin requests, by request number.
     asked: BTreeMap<u64, oneshot::Sender<OperatorAnswer>>,
+    /// The same for the offers of peers.
+    offered: BTreeMap<u64, oneshot::Sender<bool>>,
     last_question: u64,
     /// The open data links, by replica. `links/data_links.rs` manages them.
     pub(super) links: BTreeMap<ReplicaId, OpenLink>,
@@ -58,6 +61,7 @@ impl Replicator {
             action_targets: None,
             sessions: HashMap::default(),
             asked: BTreeMap::new(),
+            offered: BTreeMap::new(),
             last_question: 0,
             links: BTreeMap::new(),
             duplicates: BTreeMap::new(),
@@ -140,6 +144,13 @@ impl Replicator {
             }
             Action::Push(push) => action_targets.pusher.as_ref().expect("pushes need hosts").begin(push),
             Action::RunPageCommand(page) => action_targets.paging_command.as_ref().expect("it is set").begin(page),
+            Action::Kept(action) => match *action {
+                KeptAction::Write(id, text) => action_targets.kept.write(id, text),
+                KeptAction::Delete(ids) => action_targets.kept.delete(ids),
+                KeptAction::Offer(peer, entries) => action_targets.kept.offer(peer, entries),
+                // The peer may have given up.
+                KeptAction::Answer(number, is_taken) => drop(self.offered.remove(&number).map(|to| to.send(is_taken))),
+            },
             Action::ExplainPage(reason) => log::debug!("paging: {reason:?}"),
             Action::Phone(action) => action_targets.phones.as_ref().expect("a service is set").perform(*action),
             Action::RequestWatchdog => action_targets.watchdog.as_ref().expect("the URL is set").request(),
@@ -222,6 +233,16 @@ impl Handler<OperatorCall> for Replicator {
         self.last_question += 1;
         self.asked.insert(self.last_question, answer);
         self.handle_event(Event::OperatorRequest(self.last_question, request), ctx);
+    }
+}
+
+impl Handler<OfferCall> for Replicator {
+    type Result = ();
+
+    fn handle(&mut self, OfferCall { entries, answer }: OfferCall, ctx: &mut Self::Context) {
+        self.last_question += 1;
+        self.offered.insert(self.last_question, answer);
+        self.handle_event(Event::Kept(KeptEvent::Offered(self.last_question, entries)), ctx);
     }
 }
 

@@ -10,6 +10,11 @@ pub fn is_enqueue(path: &str) -> bool {
     matches!(path, "/v2/enqueue" | "/v2/enqueue/")
 }
 
+/// The path at which replicas offer each other their kept alerts.
+pub const OFFER_PATH: &str = "/cluster/kept";
+/// The header that proves such a request.
+pub const OFFER_HEADER: &str = "plainsong-offer";
+
 /// The action that an HTTP request asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Route {
@@ -28,6 +33,8 @@ pub enum Route {
     Ping,
     /// Read the webhook of a hosted service. This path is parsed later too.
     Hook,
+    /// Log the alerts that another replica has kept.
+    Offer,
     /// Show the schedule of a room, or the duties of a person, as iCalendar.
     Calendar(Result<Name, BadName>),
     /// Download the file attached to a message.
@@ -60,6 +67,7 @@ impl Route {
             | Self::Calendar(_)
             | Self::Picture(_)
             | Self::FileOf(_) => true,
+            Self::Offer => false,
             Self::File(_) | Self::FileLimit | Self::Preflight | Self::Health | Self::PagingHealth | Self::Metrics => {
                 false
             }
@@ -104,6 +112,7 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
         ["", "ping", _, ..] => (Route::Ping, "GET, HEAD, POST"),
         ["", "hooks", sender, ..] if sender.eq_ignore_ascii_case("uptimerobot") => (Route::Hook, "GET, POST"),
         ["", "hooks", _, ..] => (Route::Hook, "POST"),
+        _ if path == OFFER_PATH => (Route::Offer, "POST"),
         _ if is_enqueue(path) => (Route::Enqueue, "POST"),
         ["", "users", user, "oncall.ics" | "oncall.ics/"] => (Route::Calendar(Name::fold(&decoded(user))), "GET, HEAD"),
         ["", "users", user, "picture" | "picture/"] => {

@@ -170,10 +170,11 @@ impl OpenReplica<'_> {
             listings: ListingPool::default(),
             idle: None,
             send_only: false,
+            keeps_alerts: false,
         };
         let (connection_settings, limits) = watch::channel(self.file.connection_settings(session));
         let session_factory = Rc::new(SessionFactory::new(limits, links, config.web.networks()));
-        let relay = Rc::new(Relay::new(identity.clone(), Rc::clone(&session_factory)));
+        let relay = Rc::new(Relay::new(identity.clone(), Rc::clone(&session_factory), replicator.clone().recipient()));
         let watch = |files: &TlsConfig| Certificates::watch(files.clone(), config.secure_hosts(me));
         let certificates = config.certificate().map(watch).transpose();
         let certificates = certificates.map_err(|error| ServerError::Config(error.to_string()))?;

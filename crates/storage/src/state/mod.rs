@@ -18,6 +18,7 @@ mod chat;
 mod compare;
 #[cfg(test)]
 mod damage_tests;
+mod draft;
 mod items;
 mod names;
 mod prefetch;
@@ -54,6 +55,7 @@ use recent::room_cache::RoomCache;
 use recent::write_buffer::WriteBuffer;
 
 pub use compare::Difference;
+pub use draft::StateDraft;
 pub use items::{Item, ItemKind, fingerprint};
 pub use names::{NamesReader, NamesView};
 pub use prefetch::Prefetcher;

@@ -78,7 +78,7 @@ impl ClusterFormats {
     }
 
     /// Returns whether the replica `id` is linked, and reads `format`.
-    fn is_read_by(&self, id: ReplicaId, format: Format) -> bool {
+    pub fn is_read_by(&self, id: ReplicaId, format: Format) -> bool {
         self.reads.get(&id).is_some_and(|reads| *reads >= format)
     }
 

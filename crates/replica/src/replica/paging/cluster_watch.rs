@@ -41,7 +41,7 @@ pub(crate) struct ClusterWatch {
     is_waiting: bool,
 }
 
-fn delay(cx: &Context) -> Duration {
+pub(crate) fn delay(cx: &Context) -> Duration {
     DELAY_MIN.max(Duration::from_secs(5 * cx.settings.quota.paging_min_seconds.unwrap_or_default()))
 }
 
@@ -128,6 +128,16 @@ fn describe_margin(cx: &Context, consequence: &str) -> String {
     if !cx.settings.is_in_container && !unfit.is_empty() {
         lines.push("If a host is gone for good, run: plainsong host replace OLD_ADDRESS NEW_ADDRESS".to_owned());
     }
+    lines.join("\u{2028}")
+}
+
+/// Returns the text with which a replica that has lost its majority pages.
+pub(crate) fn describe_outage(cx: &Context) -> String {
+    let me = cx.id();
+    let lines = [
+        format!("Plainsong's chat is down: replica {me} has no majority"),
+        format!("Alerts that reach {} still page. Start the other replicas, or repair the network.", host_of(cx, me)),
+    ];
     lines.join("\u{2028}")
 }
 

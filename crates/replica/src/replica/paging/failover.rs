@@ -126,7 +126,7 @@ impl Failovers {
         let now = cx.now.at;
         let mut ended = Vec::new();
         for (id, failover) in &mut self.pages {
-            if failover.result.is_accepted() || !cx.is_active_leader() || cx.node.status().term != failover.term {
+            if failover.result.is_accepted() || cx.paging_term() != Some(failover.term) {
                 ended.push((
                     *id,
                     Some(failover.result).filter(|result| result.is_accepted() || is_final_refusal(*result)),
@@ -188,7 +188,8 @@ impl Failover {
     fn next_peer(&self, cx: &Context, channel: Channel, misses: &BTreeMap<ReplicaId, u64>) -> Option<ReplicaId> {
         let is_waiting =
             self.awaited.iter().any(|(peer, since)| cx.now.at < *since + PATIENCE && is_reachable(cx, *peer));
-        if is_waiting || self.next_ask.is_none() || self.runs >= RUNS_MAX {
+        // A peer could not confirm a page of a draft.
+        if is_waiting || cx.draft.is_open() || self.next_ask.is_none() || self.runs >= RUNS_MAX {
             return None;
         }
         let can_try = |peer: &ReplicaId| {

@@ -8,6 +8,8 @@
 //!
 //! A channel that fails here is tried on other replicas (`failover`), and a page that has reached nobody is tried again (`retries`).
 //!
+//! A replica that pages [alone](super::alone) runs the same task, on a draft in place of the log and the majority.
+//!
 //! Every timer is in the replicated state, and stays due until an entry ends it. So whatever is lost here, by a crash or a change of leader,
 //! is found again: a page can be repeated, but not skipped. A new leader looks at every room once. After that, a room costs nothing until
 //! one of its timers is due.
@@ -59,7 +61,7 @@ use grace::LastOutage;
 use journal::Journal;
 use lane::Lane;
 use notice_budget::NoticeBudget;
-pub use page::{Page, PageCounts, PageId, PagePush};
+pub use page::{Page, PageCounts, PageId, PagePush, logged_id};
 use plan::{CLOCK_TOLERANCE_MILLIS, Plan, is_in_future};
 pub use reasons::PageReason;
 use retry_plan::{Retries, RetryKey};
@@ -94,6 +96,7 @@ pub(crate) struct Pager {
 #[derive(Debug)]
 struct Leading {
     term: Term,
+    since: Instant,
     /// The room after which the search for rooms with timers continues. `None` while a query is in flight, and when the search is over.
     scan_after: Option<AccountId>,
     /// The earliest timer that entries have started in each room since the last tick.
@@ -156,13 +159,14 @@ impl Pager {
     /// Starts afresh in each term that this replica leads.
     fn follow_leadership(&mut self, cx: &Cx<'_>) {
         self.last_outage.update(cx);
-        let term = cx.is_active_leader().then(|| cx.node.status().term);
+        let term = cx.paging_term();
         if term == self.leading.as_ref().map(|leading| leading.term) {
             return;
         }
         self.dispatcher.abandon_broadcasts(None);
         self.leading = term.map(|term| Leading {
             term,
+            since: cx.now.at,
             scan_after: Some(AccountId(0)),
             announced: BTreeMap::new(),
             newly_due: Vec::new(),
@@ -206,6 +210,10 @@ impl Pager {
         }
         self.is_busy = self.journal.rooms() > 0 || !self.awaited_polls.is_empty();
         let Some(leading) = &mut self.leading else { return };
+        if cx.draft.holds_up_leader(leading.since, cx.now.at) {
+            self.is_busy = true;
+            return;
+        }
         let now = now(cx);
         for is_listed in [true, false] {
             let lane = usize::from(is_listed);
@@ -252,7 +260,11 @@ impl Pager {
         match due {
             // The answer does not show the room's newest entries. The room is read again when they are applied.
             Some(Due::Work(_)) if self.journal.is_writing(room) => {}
+            Some(Due::Work(work)) if cx.draft.is_open() && !cx.paging_setups.is_listed(&work.room) => {}
             Some(Due::Work(mut work)) => {
+                if cx.draft.is_open() {
+                    plan::limit_rounds(&mut work, now);
+                }
                 self.review_duty(cx, room, &mut work);
                 self.act_on(cx, term, room, &work);
             }
@@ -310,6 +322,8 @@ impl Pager {
 
 impl LeaderTask for Pager {
     type Tag = Tag;
+
+    const WORKS_ON_DRAFT: bool = true;
 
     #[inline]
     fn on_applied(&mut self, effect: &Effect, _: Instant) {

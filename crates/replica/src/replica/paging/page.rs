@@ -36,6 +36,11 @@ pub struct Page {
     pub is_retry: bool,
 }
 
+/// Returns the id of an incident, unless only a draft has it.
+pub fn logged_id(incident: MessageId) -> Option<MessageId> {
+    (incident.0 < chat::FIRST_DRAFT_INDEX).then_some(incident)
+}
+
 /// A page for one browser.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PagePush {

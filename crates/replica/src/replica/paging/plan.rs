@@ -9,6 +9,9 @@ use crate::paging::order::Order;
 /// A timer that starts further in the future than this many milliseconds shows that the clocks were set back.
 pub(super) const CLOCK_TOLERANCE_MILLIS: u64 = 500;
 
+/// The rounds that a replica makes for an incident while it pages alone.
+const ROUNDS_ALONE: u64 = 3;
+
 /// The work that is due in one room.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Plan {
@@ -61,6 +64,13 @@ impl Plan {
         plan.records.extend(work.has_notice.then_some(LeaderRecord::Notice));
         Self { order, ..plan }
     }
+}
+
+/// Drops the incidents of a draft that have had all their rounds. Nothing but a tap could stop them, and a phone may have no route for that.
+pub(super) fn limit_rounds(work: &mut DueWork, now: Millis) {
+    let people = Order::new(&work.schedule).at(work.schedule.duty.time_at(now)).len().max(1) as u64;
+    let steps_max = |incident: &Incident| ROUNDS_ALONE * if incident.only.is_some() { 1 } else { people };
+    work.incidents.retain(|incident| incident.acknowledged_by.is_some() || incident.steps < steps_max(incident));
 }
 
 /// Returns the account that the incident's next step pages, or `None` if nobody is on call.

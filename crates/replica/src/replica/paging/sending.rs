@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{ConfirmedPage, ContactState, PageResult, PhonePage, ServiceFailure, SubscriptionId, reads};
+use chat::{
+    ConfirmedPage, ContactState, MessageId, PageResult, PhonePage, ServiceFailure, Step, SubscriptionId, reads,
+};
 use plainsong_consensus::ReplicaId;
 
 use super::channels::command::WaitingCommand;
@@ -100,9 +102,14 @@ impl Pager {
                 else {
                     return self.on_tried_here(cx, id, channel, PageResult::NoPhone);
                 };
+                let by_name = |name: &MessageId| Step { incident: *name, version: 0 };
+                let steps = match &confirmed.summary.alone {
+                    Some(alone) => alone.names.iter().map(by_name).collect(),
+                    None => confirmed.steps.clone(),
+                };
                 let named = PhonePage {
                     as_of: confirmed.summary.as_of,
-                    ..PhonePage::new(request.account, phone, request.room, &confirmed.steps, now(cx))
+                    ..PhonePage::new(request.account, phone, request.room, &steps, now(cx))
                 };
                 let content = Content::Page {
                     page,
@@ -160,7 +167,8 @@ impl Pager {
             Some(_) if result.is_accepted() => self.end_channel(cx, id, channel, Some(result)),
             Some(page) => {
                 page.phones.results.insert(channel, result);
-                self.failovers.begin((id, channel), cx.node.status().term, page.request.clone(), result, cx.now.at)
+                let term = cx.paging_term().unwrap_or(cx.node.status().term);
+                self.failovers.begin((id, channel), term, page.request.clone(), result, cx.now.at)
             }
             None => self.standby.end(cx, id, AttemptEnd::Ran(result)),
         }

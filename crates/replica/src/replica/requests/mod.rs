@@ -26,7 +26,7 @@ use batcher::ProposalBatcher;
 use idle_followers::IdleFollowers;
 use read_queue::{QueuedRead, ReadQueue};
 use refusals::Refusal;
-pub(crate) use task_request::TaskRequest;
+pub use task_request::TaskRequest;
 use urgent::Passes;
 use write_queue::WriteQueue;
 

@@ -18,6 +18,7 @@ pub fn is_urgent(command: &Command) -> bool {
         command,
         Command::Paging(_)
             | Command::Phone(_)
+            | Command::Kept(_)
             | Command::Change { change: Change::Paging(_) | Change::Answer(_) | Change::Monitor(_), .. }
     )
 }

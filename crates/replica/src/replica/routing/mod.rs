@@ -1,5 +1,6 @@
 //! Routes each input of a [`Replica`] to the parts that it concerns. The parts make the decisions; these files only fix the order.
 
+mod alone;
 mod node;
 mod paging;
 mod peers;
@@ -88,6 +89,7 @@ impl Replica {
                 });
             }
             Event::Phone(event) => self.on_phone_event(event),
+            Event::Kept(event) => self.on_kept_event(event),
             Event::WatchdogAnswered(failure) => self.on_watchdog_answered(failure),
             Event::PageCommandChecked(problem) => self.on_page_command_checked(problem),
             Event::PagePushEnded(page, subscription, end) => {

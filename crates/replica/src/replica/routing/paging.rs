@@ -49,6 +49,7 @@ impl Replica {
         self.cx.paging_health.forget(peer);
         self.share_paging_health(peer);
         let Self { cx, requests, clients, tasks, .. } = self;
+        tasks.alone.run(cx, requests, &clients.online, |alone, cx| alone.on_link_up(cx, peer));
         tasks.pager.run(cx, requests, &clients.online, |pager, cx| pager.on_link_up(cx, peer));
     }
 
@@ -112,6 +113,7 @@ impl Replica {
             PagingLine::Outage(channel, seconds) => {
                 cx.paging_health.backdate(channel, Duration::from_secs(seconds), cx.now.at)
             }
+            PagingLine::Kept(has_entries) => cx.draft.expect_entries(from, has_entries, cx.now.at),
             PagingLine::PollTaps => self.with_channels(|channels, cx| _ = channels.poll_taps(cx)),
             PagingLine::Try(id, request) => {
                 tasks

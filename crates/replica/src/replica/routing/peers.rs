@@ -36,6 +36,7 @@ impl Replica {
         cx.cluster.link_down(id, cx.now.at);
         cx.formats.link_down(id);
         cx.clocks.on_link_down(id);
+        cx.draft.expect_entries(id, false, cx.now.at);
         cx.to_peers.remove(&id);
         self.leadership.history.link_down(id, cx.now.at);
         self.peers.on_link_down(id);

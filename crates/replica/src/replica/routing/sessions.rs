@@ -42,6 +42,7 @@ impl Replica {
                 let waiter = WriteWaiter::Session(session, slot);
                 requests.write(cx, &command, WriteRequest { waiter, arrived, user, readers });
             }
+            SessionOp::Keep(command) => self.keep_alert(session, slot, command),
             SessionOp::Read(query) => requests.read(cx, read(query, None)),
             SessionOp::ReadLocal(query) => requests.reads.push_local(read(query, None)),
             SessionOp::Enter { name, account, credential } => {

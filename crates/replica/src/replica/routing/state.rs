@@ -27,6 +27,7 @@ impl Replica {
                     self.snapshots.retention.on_state_synced(index);
                     self.cx.step(Input::StateDurable(index));
                 }
+                StateEvent::Draft(result) => self.on_draft_result(result),
                 StateEvent::Damaged => self.cx.act(Action::End(StopReason::StateDamaged)),
                 StateEvent::Answer(number, answer, applied) => self.deliver_answer(number, answer, applied),
             }

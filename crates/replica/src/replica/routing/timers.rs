@@ -63,6 +63,7 @@ impl Replica {
 
         let Self { cx, clients, requests, .. } = self;
         clients.tick(cx, requests);
+        self.keepers.release(clients, None, cx.now.at);
         self.warnings.log_changes(cx);
         peers::compare_clocks(cx);
         for number in self.members.changes.expire(cx.now.at) {

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use chat::Answer;
+use chat::{Answer, DraftEntry, DraftScope, Drafted, Query};
 use plainsong_consensus::{Entry, Index};
 
 use crate::replica::events::{StateEvent, StateQuery};
@@ -55,6 +55,19 @@ pub trait StateBackend {
 
     /// Waits while the disk is full. Returns `false` if the replica has stopped.
     fn wait_for_space(&mut self, pause: Duration) -> bool;
+
+    /// Builds a draft from what is committed, followed by `entries`. No transaction is open, and none begins before
+    /// [`StateBackend::close_draft`]. Returns whether that has worked.
+    fn open_draft(&mut self, entries: &[Vec<Entry>]) -> bool;
+
+    /// Applies an entry to the draft, or returns `None` if that has failed.
+    fn change_draft(&mut self, entry: &DraftEntry) -> Option<Drafted>;
+
+    /// Answers a query from the draft, or returns `None` if that has failed.
+    fn ask_draft(&mut self, query: &Query, scope: DraftScope) -> Option<Answer>;
+
+    /// Discards the draft, which was opened.
+    fn close_draft(&mut self);
 
     /// Sends results to the replica.
     fn report(&mut self, events: Vec<StateEvent>);

@@ -6,6 +6,7 @@
 
 mod backend;
 mod commit_schedule;
+mod drafting;
 #[cfg(test)]
 mod tests;
 
@@ -15,6 +16,8 @@ use plainsong_consensus::Entry;
 
 pub use self::backend::{Recovery, StateBackend};
 use self::commit_schedule::CommitSchedule;
+use self::drafting::Drafting;
+use super::alone::draft::DraftJob;
 use super::events::{StateEvent, StateJob};
 use super::fair_use::query_queue::QueryQueue;
 
@@ -40,6 +43,7 @@ pub struct StateWriter<E> {
     /// Whether a [`StateJob::Sync`] waits for the next commit.
     is_sync_awaited: bool,
     queries: QueryQueue,
+    drafting: Drafting,
     /// When the next step of a purge is due, if one is under way.
     purge_at: Option<Instant>,
     /// An error from [`StateWriter::apply_inline`], which the next turn handles.
@@ -55,6 +59,7 @@ impl<E> Default for StateWriter<E> {
             schedule: CommitSchedule::default(),
             is_sync_awaited: false,
             queries: QueryQueue::default(),
+            drafting: Drafting::default(),
             purge_at: None,
             failed: None,
             is_damaged: false,
@@ -81,10 +86,12 @@ impl<E> StateWriter<E> {
         arrived: impl IntoIterator<Item = StateJob>,
     ) -> Result<(), Stopped> {
         let mut group = Vec::new();
+        let mut drafts = Vec::new();
         let mut syncs = false;
         for job in arrived {
             match job {
                 StateJob::Apply(entries) => group.push(entries),
+                StateJob::Draft(job) => drafts.push(job),
                 StateJob::Sync => syncs = true,
                 StateJob::Query(query) => self.queries.push(query),
             }
@@ -99,6 +106,7 @@ impl<E> StateWriter<E> {
             self.work_ahead(backend)?;
             self.queries.record_applying(began_at, backend.now());
         }
+        self.run_drafts(backend, drafts)?;
         self.answer_queries(backend)?;
         if self.schedule.is_due(backend.now()) {
             self.commit(backend)?;
@@ -201,6 +209,7 @@ impl<E> StateWriter<E> {
         if self.is_open {
             return Ok(());
         }
+        self.drafting.take_down(backend);
         backend.begin()?;
         self.is_open = true;
         for entries in &self.uncommitted {
@@ -247,6 +256,20 @@ impl<E> StateWriter<E> {
             writer.open_transaction(backend)?;
             backend.work_ahead()
         })
+    }
+
+    fn run_drafts(&mut self, backend: &mut impl StateBackend<Error = E>, jobs: Vec<DraftJob>) -> Result<(), Stopped> {
+        if jobs.is_empty() {
+            return Ok(());
+        }
+        // If the disk is full, this rolls the transaction back instead.
+        if self.is_open {
+            self.commit(backend)?;
+        }
+        let results = jobs.into_iter().map(|job| self.drafting.run(backend, &self.uncommitted, job));
+        let events = results.map(StateEvent::Draft).collect();
+        backend.report(events);
+        Ok(())
     }
 
     /// Takes the next step of a purge, if that is due. A full disk only delays it.

@@ -5,6 +5,7 @@ use std::time::Instant;
 use chat::Effect;
 
 use super::{AnyTask, TaskReply, TaskRunner};
+use crate::replica::alone::Alone;
 use crate::replica::context::Context;
 use crate::replica::delivery::presence::Online;
 use crate::replica::forgetting::schedule::ForgetSchedule;
@@ -22,6 +23,7 @@ use crate::replica::settings::ReplicaSettings;
 pub(crate) struct LeaderTasks {
     pub expiry: TaskRunner<Expiry>,
     pub notifier: TaskRunner<Notifier>,
+    pub alone: TaskRunner<Alone>,
     pub pager: TaskRunner<Pager>,
     pub pager_messages: TaskRunner<PagerMessages>,
     pub paging_watch: TaskRunner<PagingWatch>,
@@ -34,6 +36,7 @@ impl LeaderTasks {
         Self {
             expiry: TaskRunner::new(Expiry::new(settings.expiry_pace)),
             notifier: TaskRunner::new(Notifier::new(settings.away, settings.push, now)),
+            alone: TaskRunner::new(Alone::new(now)),
             pager: TaskRunner::new(Pager::default()),
             pager_messages: TaskRunner::new(PagerMessages::default()),
             paging_watch: TaskRunner::new(PagingWatch::new(now)),
@@ -42,10 +45,11 @@ impl LeaderTasks {
         }
     }
 
-    fn all(&mut self) -> [&mut dyn AnyTask; 7] {
+    fn all(&mut self) -> [&mut dyn AnyTask; 8] {
         [
             &mut self.expiry,
             &mut self.notifier,
+            &mut self.alone,
             &mut self.pager,
             &mut self.pager_messages,
             &mut self.paging_watch,

@@ -13,7 +13,7 @@ use std::fmt::Debug;
 use std::ops::Deref;
 use std::time::Instant;
 
-use chat::{Answer, Command, Effect, Name, Outcome, Query, Read};
+use chat::{Answer, Command, DraftChange, Effect, Name, Outcome, Query, Read};
 use plainsong_consensus::{Index, ReplicaId};
 
 use super::context::Context;
@@ -29,6 +29,9 @@ use crate::wire::PeerLine;
 pub(crate) trait LeaderTask {
     /// The value by which the task recognises the reply to one of its reads or writes.
     type Tag: Debug;
+
+    /// Whether its reads and writes go to the draft while this replica pages alone.
+    const WORKS_ON_DRAFT: bool = false;
 
     /// Observes the effect of an applied entry. This is called on every replica for every message, so it must be cheap.
     fn on_applied(&mut self, _effect: &Effect, _now: Instant) {}
@@ -73,6 +76,7 @@ pub(crate) struct TaskContext<'a, Tag> {
     requests: &'a mut Requests,
     online: &'a Online,
     pending: &'a mut BTreeMap<TaskRequest, Tag>,
+    works_on_draft: bool,
 }
 
 impl<Tag> Deref for TaskContext<'_, Tag> {
@@ -86,7 +90,11 @@ impl<Tag> Deref for TaskContext<'_, Tag> {
 impl<Tag> TaskContext<'_, Tag> {
     /// Sends a query to the state, and counts its time against the fair share of `user`. The reply carries `tag`.
     pub fn read(&mut self, tag: Tag, read: impl Into<Query>, consistency: Consistency, user: User) {
-        let waiter = ReadWaiter::Task(self.register(tag));
+        let request = self.register(tag);
+        if self.is_drafting() {
+            return self.cx.draft.query(request, read.into());
+        }
+        let waiter = ReadWaiter::Task(request);
         let read = QueuedRead { waiter, arrived: self.cx.now.at, query: read.into(), user };
         match consistency {
             Consistency::Local => self.requests.reads.push_local(read),
@@ -96,12 +104,19 @@ impl<Tag> TaskContext<'_, Tag> {
 
     /// Proposes a log entry. The reply carries `tag`.
     pub fn write(&mut self, tag: Tag, command: &Command) {
-        let waiter = WriteWaiter::Task(self.register(tag));
+        let request = self.register(tag);
+        if self.is_drafting() {
+            return self.cx.change_draft(Some(request), DraftChange::Pager(command.clone()));
+        }
+        let waiter = WriteWaiter::Task(request);
         self.requests.write(self.cx, command, WriteRequest::internal(waiter, self.cx.now.at));
     }
 
     /// Proposes a log entry without waiting for a reply. The entry can be lost; [`LeaderTask::on_applied`] shows whether it was applied.
     pub fn write_unawaited(&mut self, command: &Command) {
+        if self.is_drafting() {
+            return self.cx.change_draft(None, DraftChange::Pager(command.clone()));
+        }
         self.requests.write(self.cx, command, WriteRequest::internal(WriteWaiter::Nobody, self.cx.now.at));
     }
 
@@ -118,6 +133,15 @@ impl<Tag> TaskContext<'_, Tag> {
     /// Returns whether an account is logged in at any replica.
     pub fn is_online(&self, name: &Name) -> bool {
         self.online.is_online(name.as_str(), |id| self.cx.cluster.is_silent(id))
+    }
+
+    /// Returns the replica's context for changes, which only the task that controls the draft makes.
+    pub fn replica(&mut self) -> &mut Context {
+        self.cx
+    }
+
+    fn is_drafting(&self) -> bool {
+        self.works_on_draft && self.cx.draft.is_open()
     }
 
     fn register(&mut self, tag: Tag) -> TaskRequest {
@@ -146,14 +170,15 @@ impl<T: LeaderTask> TaskRunner<T> {
     }
 
     /// Calls `work` with the task and its context. This is how the results of a task's I/O reach it.
-    pub fn run(
+    pub fn run<R>(
         &mut self,
         cx: &mut Context,
         requests: &mut Requests,
         online: &Online,
-        work: impl FnOnce(&mut T, &mut TaskContext<'_, T::Tag>),
-    ) {
-        work(&mut self.task, &mut TaskContext { cx, requests, online, pending: &mut self.pending });
+        work: impl FnOnce(&mut T, &mut TaskContext<'_, T::Tag>) -> R,
+    ) -> R {
+        let pending = &mut self.pending;
+        work(&mut self.task, &mut TaskContext { cx, requests, online, pending, works_on_draft: T::WORKS_ON_DRAFT })
     }
 }
 
@@ -163,7 +188,7 @@ impl super::Replica {
     pub(crate) fn requests_of<Tag>(&mut self, work: impl FnOnce(&mut TaskContext<'_, Tag>)) -> Vec<Tag> {
         let Self { cx, requests, clients, .. } = self;
         let mut pending = BTreeMap::new();
-        work(&mut TaskContext { cx, requests, online: &clients.online, pending: &mut pending });
+        work(&mut TaskContext { cx, requests, online: &clients.online, pending: &mut pending, works_on_draft: false });
         pending.into_values().collect()
     }
 }

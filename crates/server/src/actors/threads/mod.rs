@@ -8,6 +8,7 @@ pub mod compaction;
 pub mod disk_space;
 pub mod files;
 pub mod hasher;
+pub mod kept;
 pub mod matcher;
 pub mod paging_command;
 pub mod prefetching;

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use chat::{MessageId, MessageLink, Name, PageResult};
 use plainsong_replica::replica::events::Event;
-use plainsong_replica::replica::paging::Page;
+use plainsong_replica::replica::paging::{Page, logged_id};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::programs::{self, PROGRAM_MAX, ProgramError};
@@ -57,7 +57,7 @@ impl PagingCommand {
 impl CommandRunner {
     async fn run(&self, page: &Page) {
         let Page { account, room, .. } = page;
-        let incident = page.incident.0.to_string();
+        let incident = logged_id(page.incident).map_or(0, |id| id.0).to_string();
         let count = page.count.to_string();
         let link = self.web_url.as_ref().map(|web_url| link(web_url, room, page.incident)).unwrap_or_default();
         let arguments = [account.as_str(), room.as_str(), &incident, &count, &link];
@@ -106,9 +106,13 @@ async fn watch_program(program: PathBuf, replicator: ActorSender<Event>) {
     }
 }
 
-/// Returns the address at which the web client shows an incident, such as `https://chat.example/#ops/52`.
+/// Returns the address at which the web client shows an incident, such as `https://chat.example/#ops/52`, or its room if it is not logged yet.
 pub(crate) fn link(web_url: &str, room: &Name, incident: MessageId) -> String {
-    format!("{web_url}{}", MessageLink { chat: room.clone(), id: incident })
+    let link = format!("{web_url}{}", MessageLink { chat: room.clone(), id: incident });
+    match link.rsplit_once('/') {
+        Some((of_room, _)) if logged_id(incident).is_none() => of_room.to_owned(),
+        _ => link,
+    }
 }
 
 #[cfg(test)]

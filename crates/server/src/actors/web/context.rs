@@ -18,6 +18,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::HttpListener;
 use super::body::arrive;
+use super::keeping::{KeepingSession, is_outage};
 use super::memory::{BodyMemory, SharedBodies};
 use super::origin::{RequestOrigin, WebClient};
 use super::relay::MonitorSession;
@@ -82,6 +83,15 @@ pub(super) enum PostSession {
     Local(SessionPipe),
     /// At any replica that serves, for paging.
     Monitor(MonitorSession),
+    /// At this replica, after none could serve. Every request then fails, although it may be kept.
+    Keeping(KeepingSession),
+}
+
+impl PostSession {
+    /// Returns whether a request that has failed may be kept, so that the following ones must still be made.
+    pub(super) fn is_keeping(&self) -> bool {
+        matches!(self, Self::Keeping(_))
+    }
 }
 
 /// The state of one HTTP request that acts for an account.
@@ -173,14 +183,27 @@ impl<'a> PostContext<'a> {
             if is_stranger && has_name && tells_of_account { Refusal::login_failed().into() } else { refused }
         };
         let mut session = MonitorSession::new(&self.listener.relay, self.client, self.sender.login());
-        let entered = session.ask(self.listener, &self.config, None).await.map_err(hide_name)?;
-        self.finish_login(entered).map(|()| PostSession::Monitor(session))
+        match session.ask(self.listener, &self.config, None).await.map_err(hide_name) {
+            Ok(entered) => self.finish_login(entered).map(|()| PostSession::Monitor(session)),
+            Err(refused) => self.fall_back(refused).await,
+        }
+    }
+
+    /// Logs in at this replica alone, if the cluster has `refused` because it cannot serve.
+    async fn fall_back(&self, refused: RefusedPost) -> Result<PostSession, RefusedPost> {
+        if !is_outage(&refused) {
+            return Err(refused);
+        }
+        let login = self.sender.login();
+        let (session, entered) =
+            KeepingSession::open(self.listener, self.client, &self.config, &login, refused).await?;
+        self.finish_login(entered).map(|()| PostSession::Keeping(session))
     }
 
     /// Returns the progress of the log at the replica that serves `session`.
     fn progress(&self, session: &PostSession) -> LogProgress {
         match session {
-            PostSession::Local(_) => self.listener.relay.progress(),
+            PostSession::Local(_) | PostSession::Keeping(_) => self.listener.relay.progress(),
             PostSession::Monitor(session) => session.progress,
         }
     }
@@ -242,14 +265,21 @@ impl<'a> PostContext<'a> {
     }
 
     /// Submits a change within the account's rate limit and a time limit. With `retries`, it retries
-    /// while the outcome is unknown. For a monitor it always does.
+    /// while the outcome is unknown. For a monitor it always does, and at last has it kept.
     pub(super) async fn submit(&mut self, session: &mut PostSession, line: &str, retries: bool) -> PostReply {
         self.pace().await?;
-        match session {
-            PostSession::Local(pipe) => {
-                timeout(OUTCOME_MAX, self.store(pipe, line, retries)).await.map_err(|_| RefusedPost::unknown())?
+        loop {
+            match session {
+                PostSession::Local(pipe) => {
+                    let storing = timeout(OUTCOME_MAX, self.store(pipe, line, retries));
+                    return storing.await.map_err(|_| RefusedPost::unknown())?;
+                }
+                PostSession::Monitor(monitor) => match monitor.ask(self.listener, &self.config, Some(line)).await {
+                    Ok(answer) => return Ok(answer),
+                    Err(refused) => *session = self.fall_back(refused).await?,
+                },
+                PostSession::Keeping(keeping) => return Err(keeping.keep(line).await),
             }
-            PostSession::Monitor(session) => session.ask(self.listener, &self.config, Some(line)).await,
         }
     }
 
@@ -279,6 +309,7 @@ impl<'a> PostContext<'a> {
             match session {
                 PostSession::Local(pipe) => pipe.ask(&line).await.is_some_and(|reply| reply.is_ok()),
                 PostSession::Monitor(session) => session.ask(self.listener, &self.config, Some(&line)).await.is_ok(),
+                PostSession::Keeping(_) => false,
             }
         };
         if timeout(READING_MAX, recording).await.unwrap_or(false) {

@@ -107,7 +107,7 @@ impl Delivery<'_> {
     }
 
     /// Carries out the events of a request in their order. Returns the first reply, or the first refusal. An event that is refused for
-    /// good does not keep the later ones from counting. After any other failure, the sender repeats them all.
+    /// good does not keep the later ones from counting. After any other failure, the sender repeats them all, and they may be kept.
     async fn carry_out_all(
         &mut self,
         notifications: &[Notification],
@@ -121,6 +121,7 @@ impl Delivery<'_> {
             }
             match self.carry_out(notification, number, origin).await {
                 Ok(answer) => first_answer = first_answer.or(answer),
+                Err(refused) if self.session.is_keeping() => first_refusal = Some(refused),
                 Err(refused) if matches!(refused.code, RefusalCode::Retry(_)) => return Err(refused),
                 Err(refused) => first_refusal = first_refusal.or(Some(refused)),
             }

@@ -14,7 +14,9 @@ pub(super) mod channel;
 mod context;
 mod files;
 mod hooks;
+mod keeping;
 mod memory;
+mod offers;
 mod origin;
 mod paging;
 mod pictures;
@@ -367,6 +369,7 @@ impl HttpConnection {
             Route::Enqueue => paging::enqueue(&self.listener, origin(), request).await,
             Route::Ping => paging::ping(&self.listener, origin(), request).await,
             Route::Hook => hooks::receive(&self.listener, origin(), request).await,
+            Route::Offer => offers::receive(&self.listener, request).await,
             Route::Calendar(room) => paging::show_calendar(&self.listener, client, room, &request.into_parts().0).await,
             Route::Picture(name) => pictures::serve(&self.listener, client, name, request).await,
             Route::FileLimit => text(StatusCode::OK, self.listener.settings.file_bytes.to_string()),

@@ -84,7 +84,15 @@ pub(super) async fn send(
         let (mut submission, notification_key) = posting.read(&mut body, read).await?;
         submission.arrival = posting.arrival(&session, origin).await;
         is_notification.set(submission.is_notification());
-        let answer = submit_all(&mut posting, &mut session, &submission, own_key, notification_key).await?;
+        let has_own_key = own_key.is_some();
+        let answer = submit_all(&mut posting, &mut session, &submission, own_key, notification_key).await;
+        // The text of a recovery is not kept, but its effect is.
+        if session.is_keeping()
+            && let Some(line) = submission.resolve_request(&random_key(), has_own_key)
+        {
+            return posting.submit(&mut session, &line, true).await;
+        }
+        let answer = answer?;
         posting.record_reading(&mut session, submission.reading(), Some(&answer)).await;
         Ok::<_, RefusedPost>(answer)
     };

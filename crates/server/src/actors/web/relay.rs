@@ -7,10 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use actix::Recipient;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use plainsong_consensus::ReplicaId;
 use plainsong_replica::session::SessionConfig;
+use plainsong_replica::wire::handshake::Credentials;
 use tokio::sync::watch;
 use tokio::time::{sleep_until, timeout};
 
@@ -21,6 +23,7 @@ use crate::actors::directory::Shared;
 use crate::actors::links::Identity;
 use crate::actors::links::relay::{RelayHandler, RelayLinks};
 use crate::actors::links::relay_lines::{LogProgress, RelayCall, RelayReply};
+use crate::actors::messages::OfferCall;
 use crate::http::posts::failover::{Effect, FAILOVER_MAX, Failover, LastSettled, NoReply, Step, Target, order_targets};
 use crate::http::posts::reply::{PostReply, RefusedPost, final_line};
 
@@ -31,7 +34,9 @@ const FINISH_MAX: Duration = Duration::from_secs(3);
 pub struct Relay {
     links: RelayLinks,
     session_factory: Rc<SessionFactory>,
-    shared: Arc<Shared>,
+    pub(super) shared: Arc<Shared>,
+    pub(super) credentials: Credentials,
+    pub(super) offers: Recipient<OfferCall>,
     /// The peer that last settled a request.
     proven: Cell<Option<ReplicaId>>,
     settled: RefCell<LastSettled>,
@@ -40,9 +45,11 @@ pub struct Relay {
 }
 
 impl Relay {
-    pub fn new(identity: Identity, session_factory: Rc<SessionFactory>) -> Self {
+    pub fn new(identity: Identity, session_factory: Rc<SessionFactory>, offers: Recipient<OfferCall>) -> Self {
         Self {
             shared: Arc::clone(&identity.shared),
+            credentials: identity.access.credentials.clone(),
+            offers,
             links: RelayLinks::new(identity),
             session_factory,
             proven: Cell::new(None),

@@ -162,12 +162,11 @@ impl Submission {
         let id = first.id.0.to_be_bytes();
         match &self.action {
             Action::Send => self.send_lines(key).split_off(1),
-            Action::SendAndResolve(dedup) => {
+            Action::SendAndResolve(_) => {
                 let mut lines = self.send_lines(key).split_off(1);
                 let key = if self.is_notification() && !is_own_key { fresh } else { key };
                 let key = key_of(&[&key.as_str(), &"resolve", &id]);
-                let prefix = MonitorPrefix { has_own_key: is_own_key, ..self.prefix() };
-                lines.push(format!("@{key}|{prefix}|resolve|{}|{dedup}", self.to));
+                lines.extend(self.resolve_request(&key, is_own_key));
                 lines
             }
             Action::Trigger(_) => {
@@ -187,6 +186,12 @@ impl Submission {
                 self.incident_texts().into_iter().enumerate().skip(1).map(line).collect()
             }
         }
+    }
+
+    /// Returns the request that resolves the incident, if the `POST` is a recovery.
+    pub fn resolve_request(&self, key: &Key, has_own_key: bool) -> Option<String> {
+        let Action::SendAndResolve(dedup) = &self.action else { return None };
+        Some(format!("@{key}|{}|resolve|{}|{dedup}", MonitorPrefix { has_own_key, ..self.prefix() }, self.to))
     }
 
     /// Returns whether one of the [`Self::later_requests`] is done although it was refused: a copy with other links has stored its part.

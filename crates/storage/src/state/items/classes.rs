@@ -124,6 +124,7 @@ pub(super) const ROWS: &[(&str, Class)] = &[
     ("timeline", Automatic),
     ("pauses", Automatic),
     ("paged_for", Automatic),
+    ("kept", Automatic),
     ("expired", Automatic),
     ("cluster", Automatic),
     ("listed", Automatic),

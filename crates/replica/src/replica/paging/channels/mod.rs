@@ -82,7 +82,8 @@ impl Channels {
         if let (Content::Page { page: sent, .. }, Some(room)) = (&content, page.room)
             && page.is_large()
         {
-            let record = PageRecord::of_incidents(room, sent.incidents.clone(), page.expires);
+            let covered = sent.summary.alone.as_ref().map_or(&sent.incidents, |alone| &alone.names);
+            let record = PageRecord::of_incidents(room, covered.clone(), page.expires);
             page.record = Some(record.digest);
             write(cx, PhoneEntry::Covers(record));
         }

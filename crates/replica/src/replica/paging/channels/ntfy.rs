@@ -132,8 +132,11 @@ impl Ntfy {
     /// There is no `signer` before the cluster's first phone.
     pub(super) fn tick(&mut self, cx: &mut Cx<'_>, signer: Option<&Signer>) {
         let at = cx.now.at;
-        let role =
-            if cx.is_active_leader() { Role::Leader } else { Role::Follower(state_at_leader(cx, ContactMethod::Ntfy)) };
+        let role = if cx.paging_term().is_some() {
+            Role::Leader
+        } else {
+            Role::Follower(state_at_leader(cx, ContactMethod::Ntfy))
+        };
         if let Some(action) = signer.and_then(|signer| self.replies.update_subscription(signer, role, at)) {
             act(cx, action);
         }
@@ -234,7 +237,7 @@ impl Ntfy {
 
 /// Has the leader log its server, unless that is the `logged` one.
 pub(super) fn record_server(cx: &mut Cx<'_>, logged: Option<NtfyServer>) {
-    if !cx.is_active_leader() || !cx.paging_setups.has_service(cx.id(), ContactMethod::Ntfy) {
+    if !cx.is_active_leader() || cx.draft.is_open() || !cx.paging_setups.has_service(cx.id(), ContactMethod::Ntfy) {
         return;
     }
     let public_url = &cx.paging_setups.own().ntfy_url;

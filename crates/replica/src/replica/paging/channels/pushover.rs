@@ -219,8 +219,8 @@ fn is_responsible(cx: &Cx<'_>, status: &RingingStatus) -> bool {
         return false;
     }
     match u16::try_from(*sender).map(ReplicaId) {
-        Ok(sender) if sender == cx.id() => cx.destination().is_some(),
+        Ok(sender) if sender == cx.id() => cx.destination().is_some() || cx.draft.is_open(),
         Ok(sender) if is_reachable(cx, sender) && cx.paging_setups.has_service(sender, page.method) => false,
-        _ => cx.is_active_leader(),
+        _ => cx.paging_term().is_some(),
     }
 }

@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{Answer, FactStorage as _};
+use chat::{Answer, DraftEntry, DraftScope, Drafted, FactStorage as _, Query};
 use plainsong_consensus::{Boot, Entry, Index, Member};
 use plainsong_replica::machine::{self, MachineStorage};
 use plainsong_replica::replica::events::{Event, StateEvent, StateQuery};
 use plainsong_replica::replica::state_writer::{Recovery, StateBackend, StateWriter};
-use plainsong_storage::{StateStore, StorageError};
+use plainsong_storage::{StateDraft, StateStore, StorageError};
 
 use super::fatal;
 use crate::actors::envelope::ActorSender;
@@ -30,6 +30,8 @@ pub(super) struct SqliteBackend {
     pub(super) matcher: Option<Matcher>,
     /// The checkpointing thread. It is declared before the store so that it is dropped first.
     pub(super) copier: CheckpointThread,
+    /// It is dropped before the store, too.
+    pub(super) draft: StateDraft,
     pub(super) store: StateStore,
     pub(super) me: Member,
     pub(super) boot: Boot,
@@ -43,6 +45,11 @@ impl SqliteBackend {
             matcher.notify_new_messages();
         }
     }
+}
+
+/// An error in a draft must not end what may be the last replica.
+fn logged<T>(result: Result<T, StorageError>) -> Option<T> {
+    result.inspect_err(|error| log::error!("while paging alone: {error}")).ok()
 }
 
 impl StateBackend for SqliteBackend {
@@ -113,6 +120,26 @@ impl StateBackend for SqliteBackend {
         }
         std::thread::sleep(pause);
         true
+    }
+
+    fn open_draft(&mut self, entries: &[Vec<Entry>]) -> bool {
+        let is_open = logged(self.draft.open(&self.store, entries)).is_some();
+        if !is_open {
+            self.close_draft();
+        }
+        is_open
+    }
+
+    fn change_draft(&mut self, entry: &DraftEntry) -> Option<Drafted> {
+        logged(self.draft.apply(entry))
+    }
+
+    fn ask_draft(&mut self, query: &Query, scope: DraftScope) -> Option<Answer> {
+        logged(self.draft.answer(query, scope))
+    }
+
+    fn close_draft(&mut self) {
+        logged(self.draft.close());
     }
 
     fn report(&mut self, events: Vec<StateEvent>) {

@@ -75,7 +75,8 @@ pub fn start_state(
     to: ActorSender<Event>,
 ) -> io::Result<(StateAccess, JoinHandle<()>)> {
     let copier = CheckpointThread::start(store.wal_copier().map_err(io::Error::other)?, to.clone())?;
-    let backend = SqliteBackend { matcher, copier, store, me, boot, space, to };
+    let draft = store.connect_for_drafts().map_err(io::Error::other)?;
+    let backend = SqliteBackend { matcher, copier, draft, store, me, boot, space, to };
     let applier =
         Arc::new(Mutex::new(Applier { writer: StateWriter::default(), backend, inline_allowed_at: Instant::now() }));
     let threads = Arc::clone(&applier);

@@ -1,0 +1,131 @@
+//! The replica's side of a draft: the jobs for the thread that holds it, and who may page meanwhile.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use chat::{Answer, DraftChange, DraftEntry, DraftScope, Drafted, FIRST_DRAFT_INDEX, KeptEntry, Millis, Query};
+use plainsong_consensus::{ReplicaId, Term};
+
+use super::journal::BYTES_MAX;
+use crate::replica::context::Context;
+use crate::replica::requests::TaskRequest;
+
+/// A draft has everything that was ever kept during it. At this size, it begins again from what is still kept.
+const DRAFT_BYTES_MAX: usize = 3 * BYTES_MAX;
+/// What an entry adds to that besides its text.
+const ENTRY_BYTES: usize = 512;
+/// How long a leader waits for the pages and taps that a replica has announced.
+const EXPECTED_MAX: Duration = Duration::from_secs(10);
+
+/// A job for the thread that holds the state. That thread builds the draft when it is needed, and again after each change of the state.
+#[derive(Debug)]
+pub enum DraftJob {
+    /// Add an entry to the draft.
+    Change(Option<TaskRequest>, Box<DraftEntry>),
+    /// Answer a query of the pager.
+    Query(TaskRequest, Box<Query>, DraftScope),
+    /// Forget the draft.
+    Close,
+}
+
+/// The result of a [`DraftJob`]. It has no value if the draft could not be built.
+#[derive(Debug)]
+pub enum DraftResult {
+    /// That of a change.
+    Changed(Option<TaskRequest>, Option<Box<Drafted>>),
+    /// That of a query.
+    Answered(TaskRequest, Option<Answer>),
+    /// The draft is forgotten.
+    Closed,
+}
+
+/// Whether the pager works on a draft, and the jobs that are yet to be sent to it.
+#[derive(Debug, Default)]
+pub(crate) struct Draft {
+    scope: Option<DraftScope>,
+    /// How many scopes this process has had. The pager starts afresh with each.
+    scopes: u64,
+    /// How many entries it has made. No index is used twice, so a step of an earlier draft counts for nothing.
+    entries: u64,
+    bytes: usize,
+    pub jobs: Vec<DraftJob>,
+    /// The replicas that have pages or taps to log, and when each has said so.
+    expected: BTreeMap<ReplicaId, Instant>,
+}
+
+impl Draft {
+    pub fn is_open(&self) -> bool {
+        self.scope.is_some()
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.bytes > DRAFT_BYTES_MAX
+    }
+
+    pub(super) fn set_scope(&mut self, scope: DraftScope) {
+        self.scopes += u64::from(self.scope.replace(scope) != Some(scope));
+    }
+
+    pub(super) fn close(&mut self) {
+        self.scope = None;
+        self.bytes = 0;
+        self.jobs.push(DraftJob::Close);
+    }
+
+    /// Asks the draft, which must be open.
+    pub fn query(&mut self, request: TaskRequest, query: Query) {
+        self.jobs.push(DraftJob::Query(request, Box::new(query), self.scope.expect("the draft is open")));
+    }
+
+    pub fn expect_entries(&mut self, from: ReplicaId, has_entries: bool, now: Instant) {
+        if has_entries {
+            self.expected.insert(from, now);
+        } else {
+            self.expected.remove(&from);
+        }
+    }
+
+    /// Returns whether a replica that has led `since` that time must still wait for kept pages and taps.
+    pub fn holds_up_leader(&self, since: Instant, now: Instant) -> bool {
+        !self.is_open() && self.expected.values().any(|announced| now < since.max(*announced) + EXPECTED_MAX)
+    }
+}
+
+impl Context {
+    /// Returns the term in which this replica pages: that of its leadership, or while it is alone, one that no leader has.
+    pub fn paging_term(&self) -> Option<Term> {
+        if self.draft.is_open() {
+            return Some(Term(u64::MAX - self.draft.scopes));
+        }
+        self.is_active_leader().then(|| self.node.status().term)
+    }
+
+    pub fn open_draft(&mut self, scope: DraftScope, kept: Vec<KeptEntry>) {
+        self.draft.set_scope(scope);
+        if scope.has_restarted {
+            let first = kept.iter().map(KeptEntry::time).fold(Millis(self.agreed_time()), Millis::min);
+            self.add_to_draft(None, DraftChange::Restarted, first);
+        }
+        for entry in kept {
+            self.change_draft(None, DraftChange::Kept(entry));
+        }
+    }
+
+    /// Does nothing unless a draft is open. A kept entry counts as of its own time, unless the clock was set back.
+    pub fn change_draft(&mut self, request: Option<TaskRequest>, change: DraftChange) {
+        let now = Millis(self.agreed_time());
+        let time = if let DraftChange::Kept(entry) = &change { entry.time().min(now) } else { now };
+        if self.draft.is_open() {
+            self.add_to_draft(request, change, time);
+        }
+    }
+
+    fn add_to_draft(&mut self, request: Option<TaskRequest>, change: DraftChange, time: Millis) {
+        let draft = &mut self.draft;
+        draft.bytes += ENTRY_BYTES + if let DraftChange::Kept(entry) = &change { entry.to_string().len() } else { 0 };
+        let entry = DraftEntry { index: FIRST_DRAFT_INDEX + draft.entries, time, quota: self.settings.quota, change };
+        draft.entries += 1;
+        draft.jobs.push(DraftJob::Change(request, Box::new(entry)));
+        self.needs_turn = true;
+    }
+}

@@ -1,0 +1,58 @@
+//! Decides which peer is offered the kept entries next, at its web port. One is asked at a time, so that only one logs them.
+
+use std::time::{Duration, Instant};
+
+use plainsong_consensus::ReplicaId;
+
+use super::journal::KeptId;
+use crate::replica::context::Context;
+
+/// The pause after all peers have failed.
+const PAUSE: Duration = Duration::from_secs(2);
+/// A larger offer goes only to a peer that has just proved that it serves.
+const BLIND_BYTES_MAX: usize = 64 << 10;
+
+#[derive(Debug)]
+pub(super) struct Offers {
+    /// The entries of the offer that is on its way.
+    open: Option<Vec<KeptId>>,
+    /// The peer that was asked last, and whether it has said `ok`.
+    last: Option<(ReplicaId, bool)>,
+    /// When the last offer ended.
+    ended: Instant,
+}
+
+impl Offers {
+    pub fn new(now: Instant) -> Self {
+        Self { open: None, last: None, ended: now }
+    }
+
+    /// Returns the peer to ask, if one may be asked now. One that has said `ok` is asked again.
+    pub fn next_peer(&self, cx: &Context) -> Option<ReplicaId> {
+        let mut peers = cx.cluster.addresses().keys().copied().filter(|id| *id != cx.id());
+        match self.last {
+            _ if self.open.is_some() => None,
+            None => peers.next(),
+            Some((last, true)) => Some(last),
+            Some((last, false)) => {
+                peers.clone().find(|id| *id > last).or_else(|| peers.next().filter(|_| self.ended + PAUSE <= cx.now.at))
+            }
+        }
+    }
+
+    pub fn may_carry(&self, bytes: usize) -> bool {
+        bytes <= BLIND_BYTES_MAX || matches!(self.last, Some((_, true)))
+    }
+
+    pub fn begin(&mut self, peer: ReplicaId, entries: Vec<KeptId>) {
+        self.open = Some(entries);
+        self.last = Some((peer, false));
+    }
+
+    /// Returns the entries that the peer has logged, or `None` if it has not said `ok`.
+    pub fn end(&mut self, is_taken: bool, now: Instant) -> Option<Vec<KeptId>> {
+        self.last = self.last.map(|(peer, _)| (peer, is_taken));
+        self.ended = now;
+        self.open.take().filter(|_| is_taken)
+    }
+}

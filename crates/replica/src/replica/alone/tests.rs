@@ -1,0 +1,1 @@
+//! When a replica keeps, offers and pages alone.

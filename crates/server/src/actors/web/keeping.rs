@@ -1,0 +1,63 @@
+//! A monitor's last resort: this replica checks the sender against its own state, and keeps the alert.
+//!
+//! That state may be outdated, so nothing that it says is passed on. The sender gets the refusal with which the cluster has failed.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use chat::{RetryCode, split_field};
+use plainsong_replica::session::SessionConfig;
+use tokio::time::timeout;
+
+use super::HttpListener;
+use super::session_pipe::SessionPipe;
+use crate::http::posts::reply::{PostReply, RefusalCode, RefusedPost, Success};
+
+/// The time for one request to the session. It includes the hash of a password.
+const ASK_MAX: Duration = Duration::from_secs(5);
+const KEPT: &str = "no replica can store this now, but this one keeps it, and pages for an alert; send it again";
+
+/// The login of a monitor at this replica alone.
+pub(super) struct KeepingSession {
+    pipe: SessionPipe,
+    /// What the sender is told.
+    refusal: RefusedPost,
+}
+
+/// Returns whether a refusal says that no replica could serve. A throttle is no reason to keep anything.
+pub(super) fn is_outage(refused: &RefusedPost) -> bool {
+    matches!(refused.code, RefusalCode::Retry(code) if code != Some(RetryCode::SlowDown))
+}
+
+impl KeepingSession {
+    /// Logs in after the cluster has failed with `refusal`. Returns the session with the reply to its login, or else that refusal.
+    pub(super) async fn open(
+        listener: &HttpListener,
+        client: IpAddr,
+        config: &SessionConfig,
+        login: &str,
+        refusal: RefusedPost,
+    ) -> Result<(Self, Success), RefusedPost> {
+        let config = SessionConfig { keeps_alerts: true, ..config.clone() };
+        let mut session = Self { pipe: SessionPipe::open(&listener.session_factory, client, &config), refusal };
+        match session.ask(login).await {
+            Some(Ok(entered)) => Ok((session, entered)),
+            Some(Err(_)) | None => Err(session.refusal),
+        }
+    }
+
+    /// Has a request kept, if it is an alert or a recovery. Returns what its sender is told.
+    pub(super) async fn keep(&mut self, line: &str) -> RefusedPost {
+        let is_kept = |refused: RefusedPost| refused.code == RefusalCode::Retry(Some(RetryCode::Unknown));
+        if self.ask(line).await.and_then(Result::err).is_some_and(is_kept)
+            && let Some((code, _)) = self.refusal.line.strip_prefix("retry|").and_then(split_field)
+        {
+            self.refusal.line = format!("retry|{code}|{KEPT}");
+        }
+        self.refusal.clone()
+    }
+
+    async fn ask(&mut self, line: &str) -> Option<PostReply> {
+        timeout(ASK_MAX, self.pipe.ask(line)).await.ok().flatten()
+    }
+}
