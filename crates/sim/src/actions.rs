@@ -71,10 +71,13 @@ impl World {
                     Event::Post { host, life, mail: Box::new(ReplicaEvent::AwayCommandEnded(waiting.account, end)) },
                 );
             }
+            Action::Kept(action) => self.run_kept_action(host, life, *action),
             Action::ExplainPage(reason) => {
                 self.note(|| format!("host {host} decides {reason:?}"));
-                let pager = self.pager(host);
-                self.checkers.paging.check_reason(&self.checkers.model, self.now, pager, &reason);
+                if self.checkers.has_model() {
+                    let pager = self.pager(host);
+                    self.checkers.paging.check_reason(&self.checkers.model, self.now, pager, &reason);
+                }
             }
             Action::Phone(action) => self.run_phone_action(host, life, *action),
             Action::RequestWatchdog => self.on_watchdog_requested(host),

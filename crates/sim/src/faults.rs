@@ -415,6 +415,12 @@ impl World {
             let down = self.hosts[host].life;
             self.after(long, Event::Start { host, down });
         }
+        if self.scenario.on_call.is_some() && self.scenario.mode == Mode::Quorum {
+            // Otherwise they would go on with the open incidents, and so stop the model. `alone` has such worlds.
+            for host in last..self.scenario.hosts {
+                self.restart(host, SECOND);
+            }
+        }
         self.run_until(self.now + long);
     }
 

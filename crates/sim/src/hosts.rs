@@ -1,8 +1,8 @@
 //! Simulated machines. Each has a disk and possibly a running process. This module starts and ends processes, and runs their turns
 //! and timers.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-
 use std::time::Duration;
 
 use chat::Quota;
@@ -10,6 +10,7 @@ use fastrand::Rng;
 use plainsong_consensus::mode::Core;
 use plainsong_consensus::{Address, ClusterId, Format, Incarnation, Index, Member, ReplicaId, Run, Settings, Snapshot};
 use plainsong_replica::machine::{self, MachineStorage};
+use plainsong_replica::replica::alone::KeptId;
 use plainsong_replica::replica::events::{Event as ReplicaEvent, LogJob};
 use plainsong_replica::wire::operator::Addresses;
 use plainsong_testkit::MapMachine;
@@ -41,6 +42,8 @@ pub struct Host {
     /// The snapshot that it fetches, its sender, and the bytes received so far.
     pub fetching: Option<(ReplicaId, Snapshot, u64)>,
     pub files: FilesOnDisk,
+    /// The files of kept entries.
+    pub kept: BTreeMap<KeptId, String>,
     /// A snapshot that is completely fetched and synced.
     pub incoming: Option<Snapshot>,
     /// Whether the process is started with `--join`.
@@ -99,6 +102,7 @@ impl Host {
             outgoing: None,
             fetching: None,
             files: FilesOnDisk::default(),
+            kept: BTreeMap::new(),
             incoming: None,
             joins: false,
             is_newer: false,
@@ -222,6 +226,7 @@ impl World {
         for wire in self.net.wires_of(host).into_iter().filter(|w| w.high == host) {
             self.after(0, Event::Dial { host, life, wire });
         }
+        self.load_kept_files(host);
         self.list_files(host, life);
         self.wake(host, life);
     }
@@ -324,6 +329,7 @@ impl World {
         machine.incoming = None;
         machine.fetching = None;
         machine.files = FilesOnDisk::default();
+        machine.kept.clear();
     }
 
     // --- turns ---------------------------------------------------------------------------------------------------

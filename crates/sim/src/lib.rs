@@ -44,6 +44,7 @@ mod files;
 mod forgetting;
 mod history_requests;
 mod hosts;
+mod kept;
 mod links;
 mod members;
 mod net;

@@ -62,6 +62,9 @@ pub fn run_scenario(seed: u64, scenario: Option<Scenario>, trace: Trace) -> (Sum
     world.clients_enabled = false;
     if world.scenario.on_call.is_some() {
         await_leader(&mut world);
+        if !world.checkers.has_model() {
+            return finish_without_model(world);
+        }
         world.await_paging_timers();
         await_all_messages_received(&mut world);
         world.await_typed_requests();
@@ -90,6 +93,18 @@ pub fn run_scenario(seed: u64, scenario: Option<Scenario>, trace: Trace) -> (Sum
     world.await_orphan_files_deleted();
     world.checkers.deliveries.close(&world.checkers.model);
     world.checkers.history.close();
+    summarize(world)
+}
+
+/// Ends a healed world in which a replica has paged alone.
+pub fn finish_without_model(mut world: World) -> (Summary, Trace) {
+    world.await_nothing_kept();
+    await_settled(&mut world);
+    world.check_equal_states();
+    summarize(world)
+}
+
+fn summarize(mut world: World) -> (Summary, Trace) {
     let requests = &world.checkers.requests;
     let model = &world.checkers.model;
     let counts = [
@@ -278,13 +293,19 @@ impl World {
         (online != logged_in).then(|| format!("{online:?} are online by all, and {logged_in:?} are connected"))
     }
 
-    /// Checks that all replicas have the same state, and that it matches the model.
-    fn check_final_states(&self) {
+    fn check_equal_states(&self) {
         let at = self.checkers.ledger.committed();
         let first = &self.hosts[0].stores.state;
         for (host, machine) in self.hosts.iter().enumerate() {
             ensure!(SameState, machine.stores.state == *first, "{} and {} differ after {at}", id(host), id(0));
         }
+    }
+
+    /// Checks that all replicas have the same state, and that it matches the model.
+    fn check_final_states(&self) {
+        self.check_equal_states();
+        let at = self.checkers.ledger.committed();
+        let first = &self.hosts[0].stores.state;
         for (name, account) in self.checkers.model.living() {
             let account = AccountId(account);
             let mut actual = Vec::new();

@@ -4,9 +4,9 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use chat::Answer;
+use chat::{Answer, DraftEntry, DraftScope, Drafted, Query};
 use plainsong_consensus::{Entry, Index};
-use plainsong_replica::machine::MachineStorage;
+use plainsong_replica::machine::{self, Formats, MachineStorage};
 use plainsong_replica::replica::applying;
 use plainsong_replica::replica::events::{Event as ReplicaEvent, StateEvent, StateJob, StateQuery};
 use plainsong_replica::replica::state_writer::{Recovery, StateBackend, StateWriter};
@@ -40,11 +40,21 @@ pub struct StateThread {
     pub committed: Index,
     /// The database after a rollback, until it has caught up with the newest state again.
     rolled_back: Option<MapMachine>,
+    draft: Option<MapMachine>,
     checker: StateJobs,
+}
+
+impl StateThread {
+    pub fn has_draft(&self) -> bool {
+        self.draft.is_some()
+    }
 }
 
 impl World {
     pub fn submit_state_job(&mut self, host: usize, life: u64, job: StateJob) {
+        if matches!(job, StateJob::Draft(_)) && self.scenario.on_call.is_some() {
+            self.stop_model();
+        }
         let Host { disk, stores, .. } = &mut self.hosts[host];
         if let StateJob::Apply(entries) = &job {
             self.checkers.ledger.check_applied(disk, entries);
@@ -182,6 +192,7 @@ impl StateBackend for Backend<'_> {
 
     fn begin(&mut self) -> Result<(), DiskFull> {
         ensure!(Commits, !self.thread().is_in_transaction, "{} begins a second transaction", id(self.host));
+        ensure!(Commits, !self.thread().has_draft(), "{} begins a transaction beside its draft", id(self.host));
         self.thread().is_in_transaction = true;
         Ok(())
     }
@@ -203,6 +214,7 @@ impl StateBackend for Backend<'_> {
         });
         if let (StateEvent::Applied { effects, .. }, Some(first), Some(last)) =
             (&event, entries.first(), entries.last())
+            && checkers.has_model()
         {
             let model = &checkers.model;
             check_incident_events(model, model.id_at(first.index), model.id_at(last.index), effects);
@@ -265,6 +277,37 @@ impl StateBackend for Backend<'_> {
 
     fn wait_for_space(&mut self, _: Duration) -> bool {
         panic!("no world has so many uncommitted entries that queries must wait for a full disk")
+    }
+
+    fn open_draft(&mut self, entries: &[Vec<Entry>]) -> bool {
+        let is_free = !self.thread().is_in_transaction && !self.thread().has_draft();
+        ensure!(Commits, is_free, "{} begins a draft during a transaction", id(self.host));
+        let mut draft = self.database().clone();
+        for entry in entries.iter().flatten() {
+            let Ok(_) = machine::apply(&mut draft, entry, &mut Vec::new());
+        }
+        let newest = self.world.hosts[self.host].stores.state.applied();
+        ensure!(Commits, draft.applied() == newest, "a draft begins at {}, but {newest} was reported", draft.applied());
+        let Ok(()) = draft.allow(Formats::RELEASED.newest);
+        self.thread().draft = Some(draft);
+        self.world.count("drafts");
+        true
+    }
+
+    fn change_draft(&mut self, entry: &DraftEntry) -> Option<Drafted> {
+        let Ok(drafted) = entry.apply(self.thread().draft.as_mut().expect("it is open").chat_mut());
+        let host = self.host;
+        self.world.note(|| format!("host {host} drafts {entry:?}: {:?}", drafted.outcome));
+        Some(drafted)
+    }
+
+    fn ask_draft(&mut self, query: &Query, scope: DraftScope) -> Option<Answer> {
+        let Ok(answer) = scope.answer(self.thread().draft.as_ref().expect("it is open").chat(), query);
+        Some(answer)
+    }
+
+    fn close_draft(&mut self) {
+        self.thread().draft.take().expect("it is open");
     }
 
     fn report(&mut self, events: Vec<StateEvent>) {

@@ -6,6 +6,7 @@ use plainsong_replica::machine::MachineStorage;
 use plainsong_replica::replica::events::{Event as ReplicaEvent, LogJob};
 use plainsong_testkit::MapMachine;
 
+use super::kept::FileJob;
 use super::state_thread::StateThread;
 use super::world::{Event, MS, World, id};
 
@@ -27,6 +28,7 @@ pub struct Stores {
     /// The state with all applied entries, whether or not they are committed.
     pub state: MapMachine,
     pub thread: StateThread,
+    pub kept: VecDeque<FileJob>,
 }
 
 impl Stores {

@@ -20,6 +20,7 @@ use super::clients::Client;
 use super::faults::Fault;
 use super::forgetting::Turn;
 use super::hosts::Host;
+use super::kept::Offers;
 use super::members::OperatorRequest;
 use super::net::{Net, Wire};
 use super::oncall::{CallEnd, ChannelEnd, Services};
@@ -55,6 +56,8 @@ pub enum Event {
     CheckDiskSpace { host: usize, life: u64 },
     StateTurn { host: usize, life: u64 },
     FileJob { host: usize, life: u64, job: Box<events::FileJob> },
+    KeptFileJob { host: usize, life: u64 },
+    OfferTimeout(u64),
     PageEnded { host: usize, life: u64, page: PageId, result: ChannelEnd },
     CallEnded { host: usize, life: u64, end: Box<CallEnd> },
     Tap(usize),
@@ -123,6 +126,7 @@ pub struct World {
     pub net: Net,
     /// For each sender and receiver, the time until which all packets are dropped.
     pub blocked: Vec<Vec<Time>>,
+    pub offers: Offers,
     /// The traffic for each sender and receiver. It is tracked only in a world with sites.
     pub traffic: Vec<Vec<Traffic>>,
     pub slow_net_until: Time,
@@ -202,6 +206,7 @@ impl World {
             hosts: (0..scenario.hosts).map(|host| Host::new(host, &scenario, &mut rng)).collect(),
             net: Net::new(scenario.hosts),
             blocked: vec![vec![0; scenario.hosts]; scenario.hosts],
+            offers: Offers::default(),
             traffic: vec![vec![Traffic::default(); scenario.hosts]; scenario.hosts],
             slow_net_until: 0,
             slow_write_at: 0,
@@ -321,6 +326,7 @@ impl World {
             | Event::CheckDiskSpace { host, .. }
             | Event::StateTurn { host, .. }
             | Event::FileJob { host, .. }
+            | Event::KeptFileJob { host, .. }
             | Event::PageEnded { host, .. }
             | Event::CallEnded { host, .. }
             | Event::SnapshotReady { host, .. }
@@ -348,6 +354,7 @@ impl World {
             | Event::PagingFault
             | Event::Senders
             | Event::Tap(_)
+            | Event::OfferTimeout(_)
             | Event::Removal
             | Event::Forget
             | Event::Operator
@@ -366,6 +373,8 @@ impl World {
             Event::CheckDiskSpace { host, life } => self.check_disk_space(host, life),
             Event::StateTurn { host, life } => self.run_state_turn(host, life),
             Event::FileJob { host, life, job } => self.file_job_done(host, life, *job),
+            Event::KeptFileJob { host, life } => self.finish_kept_file_job(host, life),
+            Event::OfferTimeout(number) => self.end_offer(number, false),
             Event::PageEnded { host, life, page, result } => self.on_page_ended(host, life, page, result),
             Event::CallEnded { host, life, end } => self.on_call_ended(host, life, *end),
             Event::Tap(notification) => self.tap(notification),

@@ -104,6 +104,7 @@ pub enum Invariant {
     Attempts,
     Status,
     Watchdog,
+    Kept,
     Serves,
     Stops,
     NoFalseAlarm,
@@ -160,6 +161,7 @@ impl fmt::Display for Invariant {
             Invariant::Attempts => "a failed page is tried on up to two other replicas, each confirmed by a majority",
             Invariant::Status => "status shows exactly the failures of paging in the listed rooms",
             Invariant::Watchdog => "the watchdog is requested while paging works, and only then",
+            Invariant::Kept => "what a replica keeps enters the log once, and is then deleted",
             Invariant::Serves => "a healthy majority serves",
             Invariant::Stops => "a replica that stops lets its sessions finish, and tells them to leave",
             Invariant::NoFalseAlarm => "no healthy replica is told to start again",
@@ -198,6 +200,8 @@ pub struct Checkers {
     pub files: u64,
     /// The cluster's replication mode.
     pub mode: Mode,
+    /// Whether the model has stopped following the log. It does not know the rules for paging alone.
+    pub has_model_stopped: bool,
     /// Which term each host led at the end of its last turn.
     led: Vec<Option<Term>>,
     /// The newest round that was begun in each term.
@@ -207,6 +211,11 @@ pub struct Checkers {
 }
 
 impl Checkers {
+    /// Returns whether the model has applied every committed entry, so that the checks which rest on it can be made.
+    pub fn has_model(&self) -> bool {
+        !self.has_model_stopped
+    }
+
     /// Checks a replica after a turn. `before` is its commit index before that turn.
     pub fn on_turn(&mut self, hosts: &[Host], host: usize, before: Index) {
         let Some(replica) = &hosts[host].replica else { return };
@@ -224,6 +233,9 @@ impl Checkers {
             ensure!(OwnTerm, term == leads, "{me} leads {leads:?}, and commits {} of {term:?}", node.commit());
         }
         for entry in self.ledger.on_commit_advanced(node, &hosts[host].disk, before) {
+            if self.has_model_stopped {
+                break;
+            }
             let effect = self.model.apply_committed(&entry);
             if let Some((op, index)) = effect {
                 self.requests.record_effect(op, index);
@@ -260,9 +272,8 @@ impl Checkers {
     /// Checks the result and the state digest of an entry that a replica has applied.
     pub fn on_applied(&mut self, host: usize, index: Index, applied: &Applied, digest: u64) {
         let at = usize::try_from(index.0 - 1).expect("fits");
-        let expected_result = self.model.result_at(index);
-        ensure!(LogsAgree, expected_result.is_some(), "host {host} applies {index}, which nobody committed");
-        if let Some(expected_result) = expected_result {
+        ensure!(LogsAgree, index <= self.ledger.committed(), "host {host} applies {index}, which nobody committed");
+        if let Some(expected_result) = self.model.result_at(index) {
             let same = match (expected_result, applied) {
                 (EntryResult::Nothing, Applied::Nothing) | (EntryResult::Skipped, Applied::Skipped { .. }) => true,
                 (EntryResult::Done(expected), Applied::Done { outcome, .. }) => expected.matches(outcome),

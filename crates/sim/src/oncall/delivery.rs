@@ -78,6 +78,9 @@ impl World {
 
     /// Kills the commands of a running process, as a service manager does that signals all processes of a unit.
     pub fn kill_page_commands(&mut self, host: usize) {
+        if !self.checkers.has_model() {
+            return;
+        }
         for page in self.checkers.paging.running_commands(self.pager(host)) {
             self.on_page_ended(host, self.hosts[host].life, page, ChannelEnd::Command(PageResult::Killed));
             self.checkers.paging.count("killed_commands");
@@ -87,7 +90,9 @@ impl World {
     /// Shows the checker the lines about paging among those that a host sends.
     pub fn observe_sent_lines(&mut self, from: usize, to: usize, lines: &[PeerLine]) {
         for line in lines {
-            if let PeerLine::Paging(line) = line {
+            if let PeerLine::Paging(line) = line
+                && self.checkers.has_model()
+            {
                 self.checkers.paging.check_sent_line(self.now, self.pager(from), to, line);
             }
         }
@@ -97,6 +102,7 @@ impl World {
         self.hosts[to].observed.heard_at.insert(from, self.now);
         for line in lines {
             match line {
+                _ if !self.checkers.has_model() => {}
                 // A replica forgets the rooms of a peer that is no member as soon as their link breaks.
                 PeerLine::Paging(line)
                     if matches!(**line, PagingLine::Setup(_)) && self.is_outside_cluster(from, to) => {}
@@ -111,6 +117,9 @@ impl World {
 
     /// Shows the checker the due work and the confirmations of pages that a replica is about to handle.
     pub fn observe_paging_answers(&mut self, host: usize) {
+        if !self.checkers.has_model() {
+            return;
+        }
         for event in self.hosts[host].replica.iter().flat_map(|process| &process.mailbox) {
             let ReplicaEvent::State(events) = event else { continue };
             for event in events {
@@ -154,19 +163,28 @@ impl World {
         let pager = self.pager(host);
         let (channel, outcome, event) = match result {
             // It was killed before.
-            ChannelEnd::Command(_) if !self.checkers.paging.running_commands(pager).contains(&page) => return,
+            ChannelEnd::Command(_)
+                if self.checkers.has_model() && !self.checkers.paging.running_commands(pager).contains(&page) =>
+            {
+                return;
+            }
             ChannelEnd::Command(result) => (Channel::Command, result, ReplicaEvent::PageCommandEnded(page, result)),
             ChannelEnd::Push(id, end) => {
                 let outcome = if end == PushEnd::Done { PageResult::Accepted } else { PageResult::PushFailed };
                 (Channel::Push(id), outcome, ReplicaEvent::PagePushEnded(page, id, end))
             }
         };
-        self.checkers.paging.record_end(pager, page, channel, outcome);
+        if self.checkers.has_model() {
+            self.checkers.paging.record_end(pager, page, channel, outcome);
+        }
         self.post(host, life, event);
     }
 
     pub(super) fn on_page_sent(&mut self, host: usize, page: &Page, channel: Channel) {
         self.note(|| format!("host {host} pages by {channel:?}: {page:?}"));
+        if !self.checkers.has_model() {
+            return;
+        }
         let pager = self.pager(host);
         // Only the leader's own pages carry the time between steps.
         if page.escalate.is_zero() {

@@ -38,7 +38,7 @@ pub struct Observations {
 impl World {
     /// Runs the checks that need to know which faults there have been.
     pub fn observe_paging(&mut self) {
-        if self.scenario.on_call.is_none() {
+        if self.scenario.on_call.is_none() || !self.checkers.has_model() {
             return;
         }
         for host in 0..self.scenario.hosts {
@@ -116,6 +116,9 @@ impl World {
         let has_answered = |peer: usize| peer == host || observed.heard_at.get(&peer).is_some_and(|at| *at >= since);
         let answers = voters.iter().filter(|voter| has_answered(host_of(voter.id))).count();
         ensure!(Watchdog, 2 * answers > voters.len(), "host {host} has heard {answers} of {voters:?} since {since}");
+        if !self.checkers.has_model() {
+            return;
+        }
 
         let model = &self.checkers.model;
         let paging = &mut self.checkers.paging;

@@ -70,21 +70,29 @@ impl World {
         });
     }
 
+    /// Returns the accounts that have had this phone, or `None` if it was added after the model has stopped.
+    pub(super) fn owners_of(&self, address: &ServiceId) -> Option<Vec<u64>> {
+        let owners = self.checkers.model.contacts.owners.get(address.as_str());
+        ensure!(NoSkips, owners.is_some() || !self.checkers.has_model(), "nobody has the phone {address:?}");
+        owners.map(|owners| owners.iter().copied().collect())
+    }
+
     /// Acknowledges a notification on its phone, if it offers that. At ntfy, a second tap publishes the token again.
     pub fn tap(&mut self, at: usize) {
         self.note(|| format!("notification {at} is tapped"));
         let notification = &mut self.services.notifications[at];
         if notification.is_ringing(self.now) || notification.button.is_some() && !notification.is_tapped {
             notification.is_tapped = true;
-            let model = &self.checkers.model;
-            for owner in &model.contacts.owners[notification.address.as_str()] {
-                let is_for_another = matches!(&notification.content, Content::Page { page, .. } if page.account.as_str() != model.name_of(*owner));
+            let notification = &self.services.notifications[at];
+            for owner in self.owners_of(&notification.address).unwrap_or_default() {
+                let model = &self.checkers.model;
+                let is_for_another = matches!(&notification.content, Content::Page { page, .. } if page.account.as_str() != model.name_of(owner));
                 if !is_for_another {
-                    self.checkers.paging.record_tap(*owner, &notification.incidents());
+                    self.checkers.paging.record_tap(owner, &notification.incidents());
                 }
             }
         }
-        if let Some(Button { topic, token }) = notification.button.clone() {
+        if let Some(Button { topic, token }) = self.services.notifications[at].button.clone() {
             self.publish(&topic, &token);
         }
     }

@@ -147,8 +147,10 @@ impl World {
             && let Content::Page { page: sent, .. } = content
         {
             let model = &self.checkers.model;
-            let owners = Vec::from_iter(model.contacts.owners[to.as_str()].iter().map(|owner| model.name_of(*owner)));
-            ensure!(NoSkips, owners.contains(&sent.account.as_str()), "{sent:?} goes to a phone of {owners:?}");
+            if let Some(owners) = self.owners_of(to) {
+                let owners = Vec::from_iter(owners.iter().map(|owner| model.name_of(*owner)));
+                ensure!(NoSkips, owners.contains(&sent.account.as_str()), "{sent:?} goes to a phone of {owners:?}");
+            }
             self.on_page_sent(host, sent, Channel::Phone(method));
             page = Some(sent.id);
         }
@@ -235,7 +237,7 @@ impl World {
         if method == ContactMethod::Ntfy {
             self.checkers.paging.record_ntfy_answer(self.now, pager, &answer);
         }
-        if let Some(page) = page {
+        if let Some(page) = page.filter(|_| self.checkers.has_model()) {
             let outcome =
                 answer.as_ref().map_or_else(|failure| PageResult::Service(method, *failure), |_| PageResult::Accepted);
             self.checkers.paging.record_end(pager, page, Channel::Phone(method), outcome);

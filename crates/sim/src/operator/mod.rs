@@ -110,7 +110,9 @@ impl World {
 
     /// Checks the answer to one of the operator's requests, and acts on it.
     pub fn on_operator_answer(&mut self, number: u64, answer: &OperatorAnswer) {
-        let Some((purpose, floor)) = self.operator.pending.remove(&number) else { return };
+        let Some((purpose, floor)) = self.operator.pending.remove(&number).filter(|_| self.checkers.has_model()) else {
+            return;
+        };
         let (ChangeVerdict::Done(at), Some(reply)) = (answer.verdict, &answer.reply) else { return };
         self.note(|| format!("the operator hears {reply:?} as of {at}"));
         ensure!(Linearizable, at >= floor, "the operator is answered as of {at}, but {floor} was seen before");

@@ -67,7 +67,11 @@ impl Paging {
     /// Checks a line that a process sends to another host.
     pub fn check_sent_line(&mut self, now: Time, from: Pager, to: usize, line: &PagingLine) {
         match line {
-            PagingLine::Setup(_) | PagingLine::Health(_) | PagingLine::Outage(..) | PagingLine::PollTaps => {}
+            PagingLine::Setup(_)
+            | PagingLine::Health(_)
+            | PagingLine::Outage(..)
+            | PagingLine::PollTaps
+            | PagingLine::Kept(_) => {}
             PagingLine::Try(id, _) if self.attempts.iter().any(|one| (one.id, one.host) == (*id, to)) => {
                 self.count("repeated_attempts")
             }
@@ -113,7 +117,11 @@ impl Paging {
             PagingLine::Setup(setup) if !setup.rooms.is_empty() => {
                 self.knows_rooms_since.entry(to.origin()).or_insert(now);
             }
-            PagingLine::Setup(_) | PagingLine::Health(_) | PagingLine::Outage(..) | PagingLine::PollTaps => {}
+            PagingLine::Setup(_)
+            | PagingLine::Health(_)
+            | PagingLine::Outage(..)
+            | PagingLine::PollTaps
+            | PagingLine::Kept(_) => {}
             PagingLine::Try(id, _) => self.attempt_mut(*id, to.host).receipts.push((to, now)),
             PagingLine::Tried(id, _) => {
                 let attempt = self.attempt_mut(*id, from);
