@@ -20,6 +20,12 @@ fn phones_are_paged_and_acknowledge_through_ntfy_and_pushover() {
 }
 
 #[test]
+#[ignore = "needs Node.js, ntfy and Alertmanager"]
+fn the_last_host_still_pages() {
+    run_tests(&mut Command::new("node"), "push", &["alone.mjs"]);
+}
+
+#[test]
 #[ignore = "needs Node.js, ntfy, nginx and OpenSSL"]
 fn the_pager_outlasts_or_reports_the_faults_of_ntfy() {
     run_tests(&mut Command::new("node"), "push", &["ntfy-faults.mjs"]);

@@ -127,8 +127,8 @@ export class Cluster {
     writeFileSync(this.#config, settings.map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`).join(''), { mode: 0o600 });
   }
 
-  /** Starts replicas, and waits until they serve. @param {Replica[]} replicas */
-  async start(...replicas) {
+  /** Starts the processes of replicas. @param {Replica[]} replicas */
+  launch(...replicas) {
     this.#writeConfig();
     const env = { SSL_CERT_FILE: this.#authority, NO_COLOR: '1', ...this.env };
     for (const replica of replicas) {
@@ -139,6 +139,11 @@ export class Cluster {
       for (const output of [child.stdout, child.stderr]) output.setEncoding('utf8').on('data', (text) => (replica.log += text));
       replica.process = child;
     }
+  }
+
+  /** Starts replicas, and waits until they serve. @param {Replica[]} replicas */
+  async start(...replicas) {
+    this.launch(...replicas);
     for (const replica of replicas) {
       await until(`replica ${replica.id} serves`, async () => {
         assert.equal(replica.process?.exitCode, null, `replica ${replica.id} has ended:\n${replica.log}`);

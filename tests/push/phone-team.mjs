@@ -15,10 +15,10 @@ import { until } from './wait.mjs';
 /**
  * Starts the services and a cluster, in whose room #ops anna is on call. She is connected to a follower, if there is one.
  * @param {import('node:test').TestContext} t
- * @param {{ replicas?: number, ntfySettings?: object, ntfyToken?: string, ntfyUrl?: string, script?: string }} options
- *   `ntfyUrl` is another address of ntfy, which the replicas use
+ * @param {{ replicas?: number, ntfySettings?: object, ntfyToken?: string, ntfyUrl?: string, script?: string, more?: object }} options
+ *   `ntfyUrl` is another address of ntfy, which the replicas use, and `more` is added to `oncall`
  */
-export async function startTeam(t, { replicas = 1, ntfySettings = {}, ntfyToken = '', ntfyUrl = '', script = '' } = {}) {
+export async function startTeam(t, { replicas = 1, ntfySettings = {}, ntfyToken = '', ntfyUrl = '', script = '', more = {} } = {}) {
   const [ntfy, pushover] = await Promise.all([startNtfy(ntfySettings), new Pushover().listen()]);
   t.after(() => Promise.all([ntfy.stop(), pushover.close()]));
   const oncall = {
@@ -27,6 +27,7 @@ export async function startTeam(t, { replicas = 1, ntfySettings = {}, ntfyToken 
     command: script && 'page.sh',
     ntfy: { url: ntfyUrl || ntfy.url, token_file: ntfyToken && 'ntfy-token' },
     pushover: { url: pushover.url, token_file: 'pushover-token' },
+    ...more,
   };
   const { cluster, addMember, end } = await startCluster(replicas, (cluster) => {
     const files = { 'pushover-token': pushover.token, 'ntfy-token': ntfyToken, 'page.sh': `#!/bin/sh\n${script}` };

@@ -1,6 +1,7 @@
 //! The rules of incidents, overrides and job heartbeats, and of the entries with which the leader ends their timers.
 
 mod alerts;
+mod alone;
 mod answers;
 mod arrival_order;
 mod calls;

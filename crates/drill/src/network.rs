@@ -79,6 +79,19 @@ impl Network {
         Ok(())
     }
 
+    /// Drops all further packets from or to a TCP port between `one` host and the `others`. [`Network::heal`] does not undo that.
+    ///
+    /// # Errors
+    /// [`DrillError::Skip`] when the kernel has no policy routing.
+    pub fn cut_port(&mut self, one: u16, others: &[u16], port: u16) -> Result<(), DrillError> {
+        let pairs = others.iter().flat_map(|other| [(one, *other), (*other, one)]);
+        for ((from, to), end) in pairs.flat_map(|pair| [(pair, "sport"), (pair, "dport")]) {
+            ip(&format!("rule add from {} to {} ipproto tcp {end} {port} blackhole", address(from), address(to)))
+                .map_err(|why| DrillError::Skip(format!("cannot cut a link ({why})")))?;
+        }
+        Ok(())
+    }
+
     /// Sends all packets from a replica's host to another one into a device of the router. The router forwards the packets
     /// that come out of that device.
     ///

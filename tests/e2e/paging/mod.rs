@@ -1,5 +1,6 @@
 //! Incidents and pages.
 
+mod alone;
 pub mod command;
 pub mod http;
 pub mod notifications;

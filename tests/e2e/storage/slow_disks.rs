@@ -1,5 +1,5 @@
 //! A disk on which each fsync takes two seconds: a preloaded library waits, while a file with the replica's id exists. With
-//! the extension `.once`, only the next fsync of the log waits, for 0.7 s.
+//! the extension `.once`, only the next fsync of the log waits, for 0.7 s. With `.hangs`, each waits until that file is removed.
 //!
 //! Holds: One slow disk costs clients one change of replica.
 
@@ -33,6 +33,8 @@ static int late(long call, int fd) {
     char once[4096];
     snprintf(once, sizeof once, "%s.once", getenv("SLOW_WHILE"));
     if (is_log(fd) && unlink(once) == 0) poll(0, 0, 700);
+    snprintf(once, sizeof once, "%s.hangs", getenv("SLOW_WHILE"));
+    while (access(once, F_OK) == 0) poll(0, 0, 50);
     if (access(getenv("SLOW_WHILE"), F_OK) == 0) poll(0, 0, 2000);
     return syscall(call, fd);
 }
@@ -40,8 +42,8 @@ int fsync(int fd) { return late(SYS_fsync, fd); }
 int fdatasync(int fd) { return late(SYS_fdatasync, fd); }
 "#;
 
-/// Starts three replicas, each of which has a slow disk while `dir` has a file named after its id.
-pub fn cluster(dir: &Path) -> Cluster {
+/// Returns three hosts, each of which has a slow disk while `dir` has a file named after its id.
+pub fn hosts(dir: &Path) -> Vec<Host> {
     fs::write(dir.join("slow.c"), LIBRARY).expect("written");
     let built = Command::new("cc").args(["-shared", "-fPIC", "-o", "slow.so", "slow.c"]).current_dir(dir).output();
     assert!(built.as_ref().is_ok_and(|output| output.status.success()), "{built:?}");
@@ -50,6 +52,12 @@ pub fn cluster(dir: &Path) -> Cluster {
     for (id, host) in (1..).zip(&mut hosts) {
         host.enter = vec!["env".to_owned(), format!("LD_PRELOAD={dir}/slow.so"), format!("SLOW_WHILE={dir}/{id}")];
     }
+    hosts
+}
+
+/// Starts a replica on each of those hosts.
+pub fn cluster(dir: &Path) -> Cluster {
+    let hosts = hosts(dir);
     let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };
     let cluster =
         Cluster::start_on(binary(), &options, &hosts, |cluster| cluster.add_ports("web_port")).expect("it starts");

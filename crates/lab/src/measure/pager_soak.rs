@@ -3,12 +3,14 @@
 //!
 //! Each alert fires until its page has been acknowledged, and a while longer. Some fire again soon after their resolve. Half use the
 //! manual's recipe for webhooks, with three peers. The others use that for PagerDuty's templates, which is for a single Alertmanager.
+//! A [`script`] sends further alerts, each only once.
 
 mod exporter;
 mod faults;
 mod monitor;
 mod phone;
 mod programs;
+mod script;
 mod tally;
 
 use std::path::PathBuf;
@@ -30,7 +32,7 @@ pub struct Args {
     /// How many alerts fire.
     #[arg(long, default_value_t = 320, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     alerts: u32,
-    /// How many faults are injected. Each takes about 25 seconds with its pause.
+    /// How many faults are injected. Each takes about 35 seconds with its pause.
     #[arg(long, default_value_t = 32, value_parser = clap::value_parser!(u32).range(1..=200))]
     faults: u32,
     /// Chooses the faults and their lengths; by default a random one.
@@ -72,7 +74,9 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     let options = ClusterOptions { replicas: REPLICAS, extra };
     let mut cluster =
         Cluster::start_on(&binary()?, &options, &Host::loopback(REPLICAS), |cluster| cluster.add_ports("web_port"))?;
-    let (topics, keys) = create_team(&cluster)?;
+    let (topics, mut keys) = create_team(&cluster)?;
+    let script_key = keys.pop().context("the script has a key")?;
+    let web_ports = Vec::from_iter(cluster.ids().into_iter().filter_map(|id| cluster.port(id, "web_port")));
     let peers = Program::alertmanagers(PEERS, &args.alertmanager, &cluster, &keys)?;
     let single = Program::alertmanagers(1, &args.alertmanager, &cluster, &keys)?;
     let exporters = [Exporter::start()?, Exporter::start()?];
@@ -82,25 +86,33 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     let monitor = monitor::Monitor::new(exporters, cluster.addresses(&cluster.ids()), rng.fork());
     let phone = phone::Phone::new(ntfy.address, &topics, rng.fork());
     let is_over = AtomicBool::new(false);
-    let (outages, alerts, pages) = thread::scope(|scope| {
+    let (outages, alerts, sent, pages) = thread::scope(|scope| {
+        let sent = scope.spawn(|| script::run(&web_ports, &script_key, length, rng));
         let alerts = scope.spawn(|| monitor.run(args.alerts, length));
         let pages = scope.spawn(|| phone.run(&is_over));
         let outages = faults::inject(&plan, &mut cluster, &mut ntfy);
         let alerts = alerts.join();
         is_over.store(true, Ordering::Relaxed);
-        (outages, alerts.expect("the monitor does not panic"), pages.join().expect("the phone does not panic"))
+        (
+            outages,
+            alerts.expect("the monitor does not panic"),
+            sent.join().expect("the script does not panic"),
+            pages.join().expect("the phone does not panic"),
+        )
     });
-    let tally = tally::count(&alerts, &tally::read_incidents(&cluster)?, &pages, &outages?);
+    let outages = outages?;
+    let mut tally = tally::count(&alerts, &tally::read_incidents(&cluster, &ROOMS)?, &pages, &outages.all);
+    tally.add_script(&sent, &tally::read_incidents(&cluster, &[script::ROOM])?, &pages, &outages.of_ntfy);
     println!("pager_soak|seed={seed}|alerts={}|faults={}|{tally}", args.alerts, args.faults);
     ensure!(tally.is_clean(), "the pager has failed; the replicas' files are in {}", cluster.keep_files().display());
     Ok(())
 }
 
 fn all_rooms() -> impl Iterator<Item = &'static str> {
-    [CLUSTER_ROOM].into_iter().chain(ROOMS)
+    [CLUSTER_ROOM].into_iter().chain(ROOMS).chain([script::ROOM])
 }
 
-/// Returns the topic of each person, and the page key of each of the [`ROOMS`].
+/// Returns the topic of each person, and the page key of each of the [`ROOMS`], followed by that of the script.
 fn create_team(cluster: &Cluster) -> anyhow::Result<(Vec<String>, Vec<String>)> {
     let mut client = cluster.connect(cluster.await_leader()?, ANSWER_WAIT)?;
     let mut ask = |request: &str| {
@@ -121,7 +133,7 @@ fn create_team(cluster: &Cluster) -> anyhow::Result<(Vec<String>, Vec<String>)> 
         ask(&format!("set|#{room}|escalate|{}s", ESCALATE.as_secs()))?;
     }
     let mut keys = Vec::new();
-    for room in ROOMS {
+    for room in all_rooms().skip(1) {
         keys.push(ask(&format!("integration|#{room}|create|page|alertmanager-{room}"))?);
     }
     Ok((topics, keys))

@@ -27,6 +27,7 @@ use super::testkit::listener;
 use crate::actors::envelope::{ActorSender, Envelope};
 use crate::actors::threads::disk_space::DiskSpace;
 use crate::actors::threads::files::FileThreads;
+use crate::actors::threads::kept::KeptThreads;
 use crate::actors::threads::prefetching::PrefetchPool;
 use crate::actors::threads::store;
 
@@ -81,7 +82,10 @@ fn prepare(dir: &Path) -> Prepared {
     let replicator = Replicator::new(settings, node, Arc::clone(&shared)).start();
     let (heartbeat, heartbeats) = listener(&Arbiter::current());
     let space = DiskSpace::start(Reserve::of(dir), ActorSender::to(&replicator)).expect("a thread").0;
+    let identity = super::testkit::identity(1, &crate::config::Config::default(), "a secret", Default::default());
+    let kept = KeptThreads::start(dir, chat::Millis(0), identity, Vec::new(), ActorSender::to(&replicator));
     let action_targets = ActionTargets {
+        kept: kept.expect("threads").0,
         prefetching: PrefetchPool::new(state.prefetcher().expect("it has a path"), ActorSender::to(&replicator)),
         log: store::start_log(log, space.clone(), ActorSender::to(&replicator)).expect("a thread").jobs,
         state: store::start_state(state, me, run.boot, space, None, ActorSender::to(&replicator)).expect("a thread").0,

@@ -17,6 +17,7 @@ use rusqlite::StatementStatus;
 use tempfile::TempDir;
 
 mod contacts;
+mod draft;
 mod growth;
 mod integrations;
 mod paging;

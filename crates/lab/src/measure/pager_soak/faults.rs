@@ -42,6 +42,8 @@ pub fn plan(count: u32, rng: &mut Rng) -> Vec<Fault> {
             // An alert can end and fire again in this time.
             (Victim::Follower | Victim::Leader, Harm::Frozen) => 25..=40,
             (Victim::Ntfy, _) => 1..=30,
+            // Every second time, the last replica pages alone.
+            (Victim::Majority, _) if (faults.len() / 8).is_multiple_of(2) => 50..=80,
             _ => 1..=12,
         };
         let [pause, length] = [5..=15, seconds].map(|range| Duration::from_secs(rng.u64(range)));
@@ -51,9 +53,16 @@ pub fn plan(count: u32, rng: &mut Rng) -> Vec<Fault> {
     faults
 }
 
-/// Returns the outages: the times at which ntfy or the majority was missing.
-pub fn inject(plan: &[Fault], cluster: &mut Cluster, ntfy: &mut Program) -> anyhow::Result<Vec<Range<u64>>> {
-    let mut outages = Vec::new();
+/// The times at which something was missing.
+#[derive(Default)]
+pub struct Outages {
+    /// Those without ntfy or the majority.
+    pub all: Vec<Range<u64>>,
+    pub of_ntfy: Vec<Range<u64>>,
+}
+
+pub fn inject(plan: &[Fault], cluster: &mut Cluster, ntfy: &mut Program) -> anyhow::Result<Outages> {
+    let mut outages = Outages::default();
     for (number, &Fault { victim, harm, pause, length }) in (1..).zip(plan) {
         pass(pause);
         let leader = cluster.await_leader()?;
@@ -76,7 +85,10 @@ pub fn inject(plan: &[Fault], cluster: &mut Cluster, ntfy: &mut Program) -> anyh
             }
         }
         if let Victim::Majority | Victim::Ntfy = victim {
-            outages.push(began..now());
+            outages.all.push(began..now());
+        }
+        if let Victim::Ntfy = victim {
+            outages.of_ntfy.push(began..now());
         }
     }
     Ok(outages)

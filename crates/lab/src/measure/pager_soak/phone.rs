@@ -5,15 +5,18 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use chat::{MessageId, PhonePage};
+use chat::PhonePage;
 use drill::pass;
 use fastrand::Rng;
 use serde_json::Value;
 
 use super::now;
 use super::programs::request;
+use super::tally::Incident;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a tap takes to reach a replica that is subscribed.
+const TAP_MILLIS_MAX: u64 = 3_000;
 
 pub struct Phone {
     ntfy: SocketAddr,
@@ -25,14 +28,20 @@ pub struct Page {
     pub arrived: u64,
     pub tapped: Option<u64>,
     named: PhonePage,
+    text: String,
     tap_due: u64,
     /// The request and the body of its button.
     button: (String, String),
 }
 
 impl Page {
-    pub fn covers(&self, incident: MessageId) -> bool {
-        self.named.incidents.iter().any(|ids| (ids.from..=ids.to).contains(&incident))
+    /// A page that was sent alone has no ids. It covers the incidents of its room that were acknowledged when it was tapped.
+    pub fn covers(&self, incident: &Incident) -> bool {
+        if !self.named.names_alerts() {
+            return self.named.incidents.iter().any(|ids| (ids.from..=ids.to).contains(&incident.id));
+        }
+        let is_its_answer = |(tapped, answer): (u64, u64)| tapped.abs_diff(answer) <= TAP_MILLIS_MAX;
+        self.text.contains(&incident.room) && self.tapped.zip(incident.acknowledged).is_some_and(is_its_answer)
     }
 }
 
@@ -67,6 +76,7 @@ impl Phone {
             arrived: now(),
             tapped: None,
             named: PhonePage::parse(token.split_once('~')?.0)?,
+            text: message["message"].as_str()?.to_owned(),
             tap_due: now() + self.rng.u64(..4_000),
             button: (format!("POST /{topic}"), token.to_owned()),
         })

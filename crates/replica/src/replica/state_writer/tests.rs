@@ -1,6 +1,6 @@
 //! Tests of the purge. The simulator checks the rest of the writer, but its state has nothing to purge.
 
-use chat::Answer;
+use chat::{Answer, DraftEntry, DraftScope, Drafted, Query};
 use plainsong_consensus::Index;
 
 use super::*;
@@ -87,6 +87,20 @@ impl StateBackend for Purge {
     fn wait_for_space(&mut self, _: Duration) -> bool {
         unreachable!("queries would wait too")
     }
+
+    fn open_draft(&mut self, _: &[Vec<Entry>]) -> bool {
+        unreachable!("there is no draft")
+    }
+
+    fn change_draft(&mut self, _: &DraftEntry) -> Option<Drafted> {
+        unreachable!("there is no draft")
+    }
+
+    fn ask_draft(&mut self, _: &Query, _: DraftScope) -> Option<Answer> {
+        unreachable!("there is no draft")
+    }
+
+    fn close_draft(&mut self) {}
 
     fn report(&mut self, _: Vec<StateEvent>) {}
 

@@ -107,7 +107,8 @@ fn page_payload(page: &Page) -> Vec<u8> {
     let mut fields =
         json!({ "chat": room.as_str(), "id": incident.0, "from": from, "text": text, "count": count, "page": true });
     let mut named = 1;
-    if *count > 1 {
+    let is_alone = summary.alone.is_some();
+    if *count > 1 && !is_alone {
         let free_bytes = PLAIN_BYTES_MAX.saturating_sub(fields.to_string().len() + r#","ids":[]"#.len());
         let id_bytes = incidents.last().unwrap_or(incident).to_string().len() + 1;
         named = (free_bytes / id_bytes).min(INCIDENT_IDS_MAX);
@@ -120,7 +121,11 @@ fn page_payload(page: &Page) -> Vec<u8> {
         ("title", json!(title)),
         ("body", json!(body)),
     ];
-    if incidents.len() > named {
+    if is_alone {
+        // Without an id, the page has no button. A browser could not log in to answer.
+        fields["id"] = 0.into();
+        additions.retain(|(name, _)| ["title", "body"].contains(name));
+    } else if incidents.len() > named {
         additions.push(("gaps", incidents.windows(2).skip(named - 1).map(|pair| pair[1].0 - pair[0].0).collect()));
     }
     for (name, value) in additions {

@@ -49,7 +49,7 @@ class Ring {
   /** The address of a message in the web client. @param {News} news */
   static addressOf({ chat, id, lead = id }) {
     const isRoom = chat.startsWith('#');
-    return `#${isRoom ? '' : '@'}${encodeURIComponent(chat.slice(Number(isRoom)))}/${lead}`;
+    return `#${isRoom ? '' : '@'}${encodeURIComponent(chat.slice(Number(isRoom)))}${lead ? `/${lead}` : ''}`;
   }
 
   /** Returns the on-call page that a notification shows, if it shows one. Others have only an address as their data. @param {Shown} note @returns {News | undefined} */
@@ -76,7 +76,8 @@ class Ring {
       body: problem ? `${problem} Try again, or tap to open it.\n${body}` : body,
       data: { chat, id, from, text, count, ids, title, body, lead, seen, gaps },
       tag: `${Ring.PAGE_TAG}${chat}/${id}`,
-      actions: [{ action: Ring.ACKNOWLEDGE, title: count > 1 ? `Acknowledge ${named < count ? named : 'all'}` : 'Acknowledge' }],
+      // A host that pages alone gives no id, because a browser could not log in to answer.
+      actions: id ? [{ action: Ring.ACKNOWLEDGE, title: count > 1 ? `Acknowledge ${named < count ? named : 'all'}` : 'Acknowledge' }] : [],
       vibrate: [400, 150, 400, 150, 800],
       renotify: true,
       requireInteraction: true,
