@@ -17,6 +17,7 @@ model          the large state spaces of consensus
 mutants        all deliberate bugs
 seeds          10,000 fresh seeds of the simulator
 on-call-seeds  10,000 fresh seeds with on-call paging
+alone-seeds    10,000 fresh seeds that lose their majority
 properties     the property tests, with fresh cases
 fuzz           five minutes for each parser; needs cargo-fuzz
 drills         all fault drills
@@ -35,6 +36,7 @@ run_part() {
     mutants) PLAINSONG_MUTANT=all cargo test --locked --test mutants -- --include-ignored --nocapture ;;
     seeds) simulate "$1" ;;
     on-call-seeds) simulate "$1" --on-call ;;
+    alone-seeds) simulate "$1" --alone ;;
     properties) PROPTEST_RNG_SEED=$(first_seed "$1") PROPTEST_CASES=1024 cargo test --locked --lib --no-fail-fast ;;
     fuzz) scripts/fuzz.sh 300 ;;
     drills) .ci/packages tests && run_drills ;;

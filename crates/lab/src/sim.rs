@@ -4,6 +4,7 @@
 //! cargo run --release -p lab --bin sim -- --seeds 100000            many worlds, on every core
 //! cargo run --release -p lab --bin sim -- --seed 4711 --trace       one, with everything that happens in it
 //! cargo run --release -p lab --bin sim -- --on-call                 worlds with on-call paging
+//! cargo run --release -p lab --bin sim -- --alone                   worlds that lose their majority, and page alone
 //! ```
 //!
 //! A world that breaks ends its process (releases abort on a panic, as the server does). So each world runs in a child process, which
@@ -15,7 +16,9 @@ use std::thread;
 use std::time::Instant;
 
 use clap::Parser;
-use plainsong_sim::{ON_CALL_FROM, SECOND, Summary, Trace, Violation, add, excessive_excuses, replay_command, run};
+use plainsong_sim::{
+    ALONE_FROM, ON_CALL_FROM, SECOND, Summary, Trace, Violation, add, excessive_excuses, replay_command, run,
+};
 
 /// The number of seeds between two lines of progress.
 const PROGRESS_INTERVAL: u64 = 1_000;
@@ -32,6 +35,9 @@ struct Args {
     /// Run worlds with on-call paging, whose seeds are 10^15 higher
     #[arg(long, conflicts_with = "seed")]
     on_call: bool,
+    /// Run worlds that lose their majority, whose seeds are 2 * 10^15 higher
+    #[arg(long, conflicts_with_all = ["seed", "on_call"])]
+    alone: bool,
     /// Run this one, in this process
     #[arg(long)]
     seed: Option<u64>,
@@ -72,8 +78,15 @@ fn run_in_child(seed: u64) -> Result<Summary, String> {
     }
 }
 
-fn run_many(&Args { from, seeds, jobs, on_call, .. }: &Args) -> ExitCode {
-    let from = if on_call { ON_CALL_FROM + from } else { from };
+fn run_many(&Args { from, seeds, jobs, on_call, alone, .. }: &Args) -> ExitCode {
+    let from = from
+        + if alone {
+            ALONE_FROM
+        } else if on_call {
+            ON_CALL_FROM
+        } else {
+            0
+        };
     let begun = Instant::now();
     let (worlds, ended) = channel();
     let jobs = jobs.max(1);

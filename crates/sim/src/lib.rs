@@ -23,7 +23,8 @@
 //!
 //! Seeds from 2^40 to 2^41 are worlds in which an operator runs `plainsong forget` ([`forgetting`]).
 //! Seeds from 2^41 on are worlds in the mode `primary-backup`. Seeds from 10^15 on are worlds with on-call paging ([`oncall`]), which
-//! are in the mode `primary-backup` from 10^15 + 2^41 on.
+//! are in the mode `primary-backup` from 10^15 + 2^41 on. Seeds from 2 * 10^15 on are worlds that lose their majority, in either mode
+//! ([`alone`]).
 //!
 //! The simulation does not cover SQLite (a simulated disk keeps exactly its promises), the actors with their sockets and threads,
 //! or a majority of disks that lose data after an fsync. In primary-backup mode, it also omits lost and restored disks.
@@ -31,6 +32,7 @@
 #![cfg_attr(not(test), expect(dead_code, reason = "only the scripted tests use some parts"))]
 
 mod actions;
+mod alone;
 mod answers;
 mod checkers;
 mod clients;
@@ -74,6 +76,7 @@ mod trace;
 mod upgrades;
 mod world;
 
+pub use alone::ALONE_FROM;
 pub use run::{Summary, add, excessive_excuses, run};
 pub use scenario::ON_CALL_FROM;
 pub use seeds::{Violation, replay_command};

@@ -8,6 +8,7 @@ use plainsong_consensus::{ReplicaId, Term};
 use plainsong_replica::machine::FLOOR;
 use plainsong_replica::machine::MachineStorage;
 
+use super::alone::{self, ALONE_FROM};
 use super::checkers::{Invariant, Model, ensure, fail};
 use super::clients::name;
 use super::scenario::Scenario;
@@ -36,7 +37,7 @@ pub fn add(all: &mut Summary, one: Summary) {
 
 /// Runs a seed. Panics if an invariant is violated.
 pub fn run(seed: u64, trace: Trace) -> (Summary, Trace) {
-    run_scenario(seed, None, trace)
+    if seed >= ALONE_FROM { alone::run(seed, trace) } else { run_scenario(seed, None, trace) }
 }
 
 /// Runs a seed with the given scenario, or with the seed's own if it is `None`. Panics if an invariant is violated.

@@ -210,6 +210,7 @@ impl StateBackend for Backend<'_> {
         let database = thread.rolled_back.as_mut().unwrap_or(&mut stores.state);
         let Ok(event) = applying::apply(database, (process.me, process.run.boot), entries, |state, entry, applied| {
             checkers.on_applied(host, entry.index, applied, state.digest());
+            checkers.alone.record_applied(entry, applied);
             if is_flooded { Duration::ZERO } else { processor_time(entry.index.0) }
         });
         if let (StateEvent::Applied { effects, .. }, Some(first), Some(last)) =
@@ -298,6 +299,7 @@ impl StateBackend for Backend<'_> {
         let Ok(drafted) = entry.apply(self.thread().draft.as_mut().expect("it is open").chat_mut());
         let host = self.host;
         self.world.note(|| format!("host {host} drafts {entry:?}: {:?}", drafted.outcome));
+        self.world.checkers.alone.record_drafted((host, self.world.hosts[host].life), entry);
         Some(drafted)
     }
 

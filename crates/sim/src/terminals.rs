@@ -153,7 +153,7 @@ pub fn is_terminal_account(name: &Name) -> bool {
     name.as_str().starts_with(ACCOUNT_PREFIX)
 }
 
-fn session_config() -> SessionConfig {
+pub fn session_config() -> SessionConfig {
     SessionConfig {
         replica: 1,
         cluster: "sim".to_owned(),
@@ -204,6 +204,8 @@ impl World {
     pub fn notify_terminal(&mut self, session: SessionId, updates: Vec<SessionUpdate>) {
         if let Some(terminal) = self.terminal_of(session) {
             self.queue_session_input(UPDATE_LATENCY, terminal, session, Input::SessionUpdate(updates));
+        } else {
+            self.run_pipe(session, updates);
         }
     }
 
@@ -578,7 +580,7 @@ impl World {
 }
 
 /// Runs a session's background job. Hashes are fake, because all terminals use the same password.
-fn run_job(job: &Job, rng: &mut fastrand::Rng) -> JobResult {
+pub fn run_job(job: &Job, rng: &mut fastrand::Rng) -> JobResult {
     match job {
         Job::ValidatePushKey(_) => JobResult::Right,
         Job::GeneratePushKey => {

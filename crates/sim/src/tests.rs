@@ -7,6 +7,7 @@
 
 use plainsong_consensus::Mode;
 
+use crate::alone::ALONE_FROM;
 use crate::faults::Fault;
 use crate::run::{Summary, add, excessive_excuses, run, run_scenario};
 use crate::scenario::{FORGET_FROM, ON_CALL_FROM, PRIMARY_BACKUP_FROM, Scenario, TEAM_INTERVAL, has_senders};
@@ -32,6 +33,9 @@ const SEEDS_WITH_SITES: u64 = 40;
 const SEEDS_WITH_LEADER_MOVES: u64 = 12;
 /// Number of seeds with on-call paging. A quarter of them are in the mode `primary-backup`.
 const SEEDS_WITH_ON_CALL: u64 = 48;
+/// Number of seeds that lose their majority.
+const SEEDS_ALONE: u64 = 24;
+const SEEDS_ALONE_QUICK: u64 = 2;
 /// Number of seeds with a team.
 const SEEDS_WITH_TEAMS: u64 = 24;
 /// Number of seeds with `plainsong forget`.
@@ -291,6 +295,14 @@ fn senders_meet_every_case_of_rule_1() {
     let missing = find_uncounted(seeds, "oncall", CASES_OF_RULE_1.split_whitespace().map(str::to_owned).collect());
     println!("cases that no sender has met: {missing:?}; see crates/sim/src/terminals/senders.rs");
     assert!(missing.is_empty());
+}
+
+#[test]
+fn alerts_ring_without_a_majority() {
+    let first = ALONE_FROM + first_seed();
+    let all = run_all(first..first + runs(SEEDS_ALONE_QUICK, SEEDS_ALONE));
+    println!("{all:?}");
+    assert!(all.contains_key("alone_pages"));
 }
 
 /// After a membership change, the log holds all addresses. If all hosts then move, the corrected config files must take precedence.

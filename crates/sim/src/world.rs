@@ -15,6 +15,7 @@ use plainsong_replica::replica::paging::PageId;
 use plainsong_replica::session::messages::{SessionId, SessionUpdate};
 use plainsong_testkit::MapMachine;
 
+use super::alone::Pipes;
 use super::checkers::{Checkers, ensure};
 use super::clients::Client;
 use super::faults::Fault;
@@ -136,6 +137,7 @@ pub struct World {
     pub clients: Vec<Client>,
     pub terminals: Vec<Terminal>,
     pub senders: Senders,
+    pub pipes: Pipes,
     /// A counter that provides unique numbers for sessions, admin requests and message texts.
     pub sessions: u64,
     /// Membership changes that were requested and are not answered yet.
@@ -214,6 +216,7 @@ impl World {
             clients: (0..scenario.clients).map(Client::new).collect(),
             terminals: create_terminals(),
             senders: Senders::default(),
+            pipes: Pipes::default(),
             sessions: 0,
             admin_requests: Vec::new(),
             operator: Operator::default(),

@@ -15,10 +15,12 @@
 //! - [`revocations`]: that a revoked ticket's connections get nothing new;
 //! - [`retention`]: that no message is deleted too early;
 //! - [`paging`]: who is paged for an incident, when, and with which result;
+//! - [`alone`]: that an alert rings without a majority, and not too often;
 //! - [`service`]: that a healthy majority makes progress.
 //!
 //! A failed check panics with the violated invariant and the details.
 
+mod alone;
 mod changes;
 mod conversation;
 mod frames;
@@ -43,6 +45,7 @@ use std::fmt;
 use plainsong_consensus::{Body, Index, Mode, NodeRole, NodeStatus, Round, Term};
 use plainsong_replica::machine::Applied;
 
+pub use alone::{Alone, Fate, News, Ring, alert_in_entry, alert_name};
 pub use conversation::{Conversation, DeliveryTracker, Principal, TypedRequest};
 pub use history::{History, Token};
 pub use ledger::Ledger;
@@ -105,6 +108,8 @@ pub enum Invariant {
     Status,
     Watchdog,
     Kept,
+    RingsAlone,
+    ExtraPages,
     Serves,
     Stops,
     NoFalseAlarm,
@@ -162,6 +167,8 @@ impl fmt::Display for Invariant {
             Invariant::Status => "status shows exactly the failures of paging in the listed rooms",
             Invariant::Watchdog => "the watchdog is requested while paging works, and only then",
             Invariant::Kept => "what a replica keeps enters the log once, and is then deleted",
+            Invariant::RingsAlone => "an alert at a running replica rings at most 45 seconds later than under a leader",
+            Invariant::ExtraPages => "paging alone causes few extra pages, and none after a tap or a recovery",
             Invariant::Serves => "a healthy majority serves",
             Invariant::Stops => "a replica that stops lets its sessions finish, and tells them to leave",
             Invariant::NoFalseAlarm => "no healthy replica is told to start again",
@@ -195,6 +202,7 @@ pub struct Checkers {
     pub service: Service,
     pub retention: Retention,
     pub paging: Paging,
+    pub alone: Alone,
     pub deliveries: DeliveryTracker,
     /// The number of files that were acknowledged.
     pub files: u64,

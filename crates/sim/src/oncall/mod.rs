@@ -21,7 +21,7 @@ use chat::ContactMethod;
 pub use delivery::ChannelEnd;
 pub use faults::CommandState;
 pub use monitoring::Observations;
-pub use services::{CallEnd, Services};
+pub use services::{CallEnd, ServiceState, Services};
 
 use super::world::{SECOND, Time};
 

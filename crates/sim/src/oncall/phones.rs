@@ -22,7 +22,7 @@ pub struct Notification {
     /// The tag of a Pushover message that rings.
     pub tag: Option<ServiceId>,
     /// The host and the process that sent it.
-    sender: (usize, u64),
+    pub sender: (usize, u64),
     sent_at: Time,
     /// When each host last polled its receipt.
     pub polls: BTreeMap<usize, Time>,
