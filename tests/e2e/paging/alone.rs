@@ -125,10 +125,11 @@ fn an_alert_pages_while_all_disks_hang() -> Result<(), DrillError> {
     let (cluster, team) = start(&slow_disks::hosts(dir.path()), "", |_| Ok(()))?;
     let flags = Vec::from_iter(cluster.ids().into_iter().map(|id| dir.path().join(format!("{id}.hangs"))));
     flags.iter().try_for_each(|flag| fs::write(flag, "")).expect("written");
-    send_to_be_kept(&cluster, 1, &team, "down");
+    // The leader has the alert too, and commits it as soon as it can.
+    send_to_be_kept(&cluster, 2, &team, "down");
     await_calls(&cluster, 1)?;
     flags.iter().try_for_each(fs::remove_file).expect("removed");
-    assert_logged_once(&cluster, 1)
+    assert_logged_once(&cluster, 2)
 }
 
 #[test]

@@ -85,6 +85,11 @@ impl Draft {
         }
     }
 
+    /// Lets the wait for all that is announced begin again, because nothing can be logged yet.
+    pub(super) fn renew_expected(&mut self, now: Instant) {
+        self.expected.values_mut().for_each(|announced| *announced = now);
+    }
+
     /// Returns whether a replica that has led `since` that time must still wait for kept pages and taps.
     pub fn holds_up_leader(&self, since: Instant, now: Instant) -> bool {
         !self.is_open() && self.expected.values().any(|announced| now < since.max(*announced) + EXPECTED_MAX)

@@ -274,6 +274,10 @@ impl LeaderTask for Alone {
         if self.journal.is_empty() {
             self.gap_began = self.outage.began(cx);
         }
+        if !outage::is_served(cx) {
+            let at = cx.now.at;
+            cx.replica().draft.renew_expected(at);
+        }
         self.journal.expire(cx.now.at);
         self.advance(cx);
     }
