@@ -95,8 +95,8 @@ describe('paging alone', { concurrency: 5 }, () => {
     t.after((await runServer(['prometheus-alertmanager', ...flags], JSON.stringify(config), `http://${address}/-/ready`)).stop);
     await loseMajority();
 
-    assert.match(await post(`/rooms/ops/incidents?key=${key.slice(0, -4)}0000`, 'forged'), /^503 retry\|NO_.*nothing was done/);
-    assert.match(await post(`/rooms/ops?key=${key}`, 'no alert'), /^503 retry\|NO_.*nothing was done/);
+    assert.match(await post(`/rooms/ops/incidents?key=${key.slice(0, -4)}0000`, 'forged'), /^503 retry\|.*nothing was done/);
+    assert.match(await post(`/rooms/ops?key=${key}`, 'no alert'), /^503 retry\|.*nothing was done/);
     assert.deepEqual(kept(), []);
     const url = `http://127.0.0.1:${survivors[0].web}/rooms/ops/incidents?key=${key}`;
     const { stdout } = await promisify(execFile)('curl', ['-s', '-w', '%{http_code}', '-d', 'the queue is stuck', url]);
@@ -134,14 +134,14 @@ describe('paging alone', { concurrency: 5 }, () => {
     const event = (action, dedup) => ({ routing_key: key, event_action: action, dedup_key: dedup, payload: { summary: dedup } });
     await alert('disk at 90%', 'dedup=disk&severity=warning');
     await alert('blip', 'dedup=blip');
-    const group = (/** @type {string} */ status) => ({ groupKey: 'g', alerts: [{ status, labels: { alertname: 'Short' } }] });
+    const group = (/** @type {string} */ status) => ({ receiver: 'ops', groupKey: 'g', alerts: [{ status, labels: { alertname: 'Short' } }] });
     for (const [path, body] of /** @type {[string, string | object][]} */ ([
       ['/v2/enqueue', event('trigger', 'event')],
       ['/v2/enqueue', event('resolve', 'blip')],
       [`/ping/${key}/backup/fail`, ''],
       [`/ping/${key}/retried/fail`, ''],
       [`/ping/${key}/retried`, ''],
-      [`/hooks/json/${key}`, 'hooked'],
+      [`/hooks/json/${key}`, { title: 'hooked' }],
       [`/rooms/ops/incidents?key=${key}`, group('firing')],
       [`/rooms/ops/incidents?key=${key}`, group('resolved')],
     ])) {

@@ -155,6 +155,13 @@ impl Alone {
         self.advance(cx);
     }
 
+    /// Closes the draft, because the cluster has stored something. That may be a kept alert whose write had been hanging.
+    pub fn on_state_changed(&mut self, cx: &mut Cx<'_>) {
+        self.last_progress = Some(cx.now.at);
+        self.outage.observe(cx);
+        self.advance(cx);
+    }
+
     pub fn on_link_up(&self, cx: &mut Cx<'_>, peer: ReplicaId) {
         if self.has_announced {
             tell(cx, peer, true);
@@ -187,7 +194,7 @@ impl Alone {
 
     fn advance_replays(&mut self, cx: &mut Cx<'_>) {
         let is_idle = self.replays.iter().all(|replay| replay.source != Source::Own);
-        if is_idle && !self.journal.is_empty() && self.next_replay <= cx.now.at && cx.destination().is_some() {
+        if is_idle && !self.journal.is_empty() && self.next_replay <= cx.now.at && outage::is_served(cx) {
             let unlogged = self.journal.unlogged().map(|(id, entry)| (Some(id.clone()), entry.clone()));
             let gap = self.gap(cx).map(|gap| (None, gap));
             self.replays.push(Replay::new(Source::Own, unlogged.chain(gap).collect()));

@@ -58,8 +58,10 @@ impl Replay {
             return (Vec::new(), if self.in_flight > 0 { Progress::Waits } else { Progress::Failed });
         }
         let mut logged = std::mem::take(&mut self.written);
+        // Only a gap would count twice, so it waits until the others are in the log.
         while self.in_flight < WINDOW
-            && let Some((id, entry)) = self.waiting.pop_front()
+            && let Some((id, entry)) =
+                self.waiting.pop_front_if(|(_, entry)| entry.command().is_some() || self.in_flight == 0)
         {
             if let Some(command) = loggable(cx, entry) {
                 cx.write(self.source, &command);

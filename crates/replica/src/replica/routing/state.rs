@@ -38,6 +38,10 @@ impl Replica {
     fn on_applied(&mut self, own: Vec<ProposalResult>, effects: Vec<Effect>) {
         self.files.track_references(&effects, self.cx.now.at);
         self.forgetting.on_applied(&effects);
+        if self.cx.draft.is_open() {
+            let Self { cx, requests, clients, tasks, .. } = self;
+            tasks.alone.run(cx, requests, &clients.online, |alone, cx| alone.on_state_changed(cx));
+        }
         self.tasks.on_applied(&effects, self.cx.now.at);
         self.tasks
             .paging_watch
