@@ -41,7 +41,7 @@ async function start(t, { escalate = '5m', replicas = 3, clusterRoom = '' } = {}
     const response = await fetch(`http://127.0.0.1:${at.web}${path}`, request);
     return `${response.status} ${await response.text()}`;
   }
-  const kept = () => globSync(join(cluster.folder, '**/kept/*-*')).map((file) => readFileSync(file, 'utf8'));
+  const keptFiles = () => globSync(join(cluster.folder, 'data/*/kept/*-*'));
   return {
     ...team,
     bob,
@@ -50,7 +50,7 @@ async function start(t, { escalate = '5m', replicas = 3, clusterRoom = '' } = {}
     survivors,
     lost,
     post,
-    kept,
+    kept: () => keptFiles().map((file) => readFileSync(file, 'utf8')),
     /** @param {string} text @param {string} query @param {{ at?: Replica, headers?: Record<string, string> }} [options] */
     async alert(text, query = '', options = {}) {
       assert.match(await post(`/rooms/ops/incidents?key=${key}&${query}`, text, options), /^50[34] retry\|\w+\|.* keeps it/);
@@ -67,7 +67,7 @@ async function start(t, { escalate = '5m', replicas = 3, clusterRoom = '' } = {}
     /** Returns a connection of anna, once all that was kept is in the log. */
     async regainMajority() {
       await cluster.start(...lost);
-      await until('nothing is kept', () => kept().length === 0);
+      await until('nothing is kept', () => keptFiles().length === 0);
       const client = await Client.connect(survivors[0].port);
       t.after(() => client.close());
       await client.ok(`login|anna|${PASSWORD}`);

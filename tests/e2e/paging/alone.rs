@@ -9,6 +9,7 @@ use drill::page_command::{Call, install_command, read_calls};
 use drill::{Cluster, ClusterOptions, DrillError, Host, wait_until};
 
 use crate::messaging::web::{get, post, web};
+use crate::paging::command::pages;
 use crate::paging::http::{Team, triggered};
 use crate::paging::relay::enclose;
 use crate::storage::slow_disks;
@@ -46,6 +47,11 @@ fn send_to_be_kept(cluster: &Cluster, id: u16, team: &Team, text: &str) {
 fn await_calls(cluster: &Cluster, count: usize) -> Result<Vec<Call>, DrillError> {
     let has_all = |calls: &Vec<Call>| calls.len() >= count;
     wait_until("the command runs", 2 * PATIENCE, || read_calls(cluster).ok().filter(has_all))
+}
+
+/// Waits until a page of this replica has ended. One that is still in flight when the outage ends may be repeated.
+fn await_page(cluster: &Cluster, id: u16) -> Result<(), DrillError> {
+    wait_until("the page has ended", 2 * PATIENCE, || (pages(cluster, id, "done") == 1).then_some(()))
 }
 
 /// Waits until the room is told of the gap, and checks that one incident has had the only page.
@@ -104,7 +110,7 @@ fn an_alert_pages_while_all_disks_are_full() {
         // The replicas have freed their reserves.
         cluster.ids().into_iter().try_for_each(|id| fill_disk(&ballast(id).with_extension("more"), 0))?;
         send_to_be_kept(&cluster, 2, &team, "down");
-        await_calls(&cluster, 1)?;
+        await_page(&cluster, 2)?;
         for id in cluster.ids() {
             fs::remove_file(ballast(id)).expect("it is there");
         }
@@ -127,7 +133,7 @@ fn an_alert_pages_while_all_disks_hang() -> Result<(), DrillError> {
     flags.iter().try_for_each(|flag| fs::write(flag, "")).expect("written");
     // The leader has the alert too, and commits it as soon as it can.
     send_to_be_kept(&cluster, 2, &team, "down");
-    await_calls(&cluster, 1)?;
+    await_page(&cluster, 2)?;
     flags.iter().try_for_each(fs::remove_file).expect("removed");
     assert_logged_once(&cluster, 2)
 }
@@ -139,7 +145,7 @@ fn in_primary_backup_an_alert_pages_while_a_replica_is_frozen() -> Result<(), Dr
     let (mut cluster, team) = start(&Host::loopback(3), "replication: primary-backup", |_| Ok(()))?;
     cluster.pause(3)?;
     send_to_be_kept(&cluster, 1, &team, "down");
-    await_calls(&cluster, 1)?;
+    await_page(&cluster, 1)?;
     cluster.resume(3)?;
     assert_logged_once(&cluster, 1)
 }

@@ -83,8 +83,8 @@ fn await_paged(member: &mut Person, room: &str, name: &str) {
 }
 
 /// Returns the value of `plainsong_pages_total` for an outcome.
-fn pages(cluster: &Cluster, outcome: &str) -> u64 {
-    let (_, _, metrics) = get(web(cluster, 1), "/metrics", "");
+pub fn pages(cluster: &Cluster, id: u16, outcome: &str) -> u64 {
+    let (_, _, metrics) = get(web(cluster, id), "/metrics", "");
     let series = format!("plainsong_pages_total{{outcome=\"{outcome}\"}} ");
     let value = metrics.lines().find_map(|line| line.strip_prefix(&series)?.parse().ok());
     value.unwrap_or_else(|| panic!("{series} is not in\n{metrics}"))
@@ -95,7 +95,7 @@ fn the_command_is_a_child_of_the_replica_and_gets_five_arguments_and_the_text() 
     let _turn = together();
     let recorder = Recorder::new("");
     let cluster = with_web_port(recorder.config("['#Größe']"));
-    assert_eq!((pages(&cluster, "done"), pages(&cluster, "failed")), (0, 0));
+    assert_eq!((pages(&cluster, 1, "done"), pages(&cluster, 1, "failed")), (0, 0));
     let mut anna = member(&cluster, "anna", "#größe");
     anna.expect("set|#größe|rotation|anna", "ok|set|#größe");
     let text = "-n $(disk) `3` is \"full\" | *\u{2028}😀";
@@ -104,7 +104,7 @@ fn the_command_is_a_child_of_the_replica_and_gets_five_arguments_and_the_text() 
     let link = format!("http://{}/#gr%C3%B6%C3%9Fe/{id}", web(&cluster, 1));
     assert_eq!(recorder.runs(), [format!("anna|#größe|{id}|1|{link}|{text}|end")]);
     assert_eq!(recorder.read("parent").trim(), cluster.pid(1).expect("it runs").as_raw_nonzero().to_string());
-    assert_eq!((pages(&cluster, "done"), pages(&cluster, "failed")), (1, 0));
+    assert_eq!((pages(&cluster, 1, "done"), pages(&cluster, 1, "failed")), (1, 0));
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn a_failure_is_logged_and_counted_and_does_not_stop_escalation() {
     assert_eq!(accounts, ["anna", "bob", "anna"]);
     let cause = format!("page.sh failed (exit status: 3): anna has no phone (paging anna for incident {id} in #ops)");
     await_log(&cluster, 1, &cause);
-    assert!(pages(&cluster, "done") >= 1 && pages(&cluster, "failed") >= 1);
+    assert!(pages(&cluster, 1, "done") >= 1 && pages(&cluster, 1, "failed") >= 1);
 }
 
 #[test]

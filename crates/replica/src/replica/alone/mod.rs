@@ -34,6 +34,7 @@ use journal::Journal;
 pub(crate) use journal::Refusal;
 pub use journal::{BYTES_MAX as KEPT_BYTES_MAX, KeptId};
 use offers::Offers;
+pub use offers::offer_time;
 use outage::Outage;
 use replay::{Progress, Replay, Source};
 
@@ -146,7 +147,8 @@ impl Alone {
         self.advance(cx);
     }
 
-    pub fn on_offered(&mut self, cx: &mut Cx<'_>, number: u64, entries: Vec<KeptEntry>) {
+    pub fn on_offered(&mut self, cx: &mut Cx<'_>, number: u64, mut entries: Vec<KeptEntry>) {
+        offers::drop_outdated_gap(&mut entries, now(cx));
         let can_serve = outage::is_served(cx) && !cx.is_stopping;
         if !can_serve || entries.is_empty() || self.replays.len() > GUESTS_MAX {
             return act(cx, KeptAction::Answer(number, can_serve && entries.is_empty()));

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use chat::{KeptEntry, Millis};
 use plainsong_consensus::ReplicaId;
 
 use super::journal::KeptId;
@@ -11,6 +12,20 @@ use crate::replica::context::Context;
 const PAUSE: Duration = Duration::from_secs(2);
 /// A larger offer goes only to a peer that has just proved that it serves.
 const BLIND_BYTES_MAX: usize = 64 << 10;
+
+/// Returns how long a peer gets for an offer of so many entries. Four peers that do not answer take less than the wait before a replica
+/// pages alone.
+pub fn offer_time(entries: usize) -> Duration {
+    Duration::from_secs(4) + Duration::from_millis(10) * u32::try_from(entries).unwrap_or(u32::MAX)
+}
+
+/// Drops the gap from an offer that its sender has given up, as it waited in a frozen host. The sender tells of that gap again.
+pub(super) fn drop_outdated_gap(entries: &mut Vec<KeptEntry>, now: Millis) {
+    let limit = offer_time(entries.len());
+    entries.retain(|entry| {
+        entry.command().is_some() || Duration::from_millis(now.0.saturating_sub(entry.time().0)) <= limit
+    });
+}
 
 #[derive(Debug)]
 pub(super) struct Offers {

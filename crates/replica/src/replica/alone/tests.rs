@@ -157,7 +157,9 @@ fn after_a_start_old_alerts_wait_for_the_peers_and_damaged_or_expired_ones_are_d
 fn a_replica_that_has_served_goes_on_unless_a_peer_proves_that_it_serves() {
     let mut survivor = Survivor::new(Vec::new(), 0);
     survivor.replica.cx.cluster.was_in_contact = true;
-    survivor.wait(0);
+    for _ in 0..2 {
+        survivor.wait(1);
+    }
     assert_matches!(&kept_actions(survivor.wait(20))[..], [KeptAction::Offer(_, entries)] if entries.is_empty());
     survivor.end_offer(true);
     assert_eq!(survivor.scope_within(29), None);
@@ -171,4 +173,14 @@ fn a_replica_without_a_leader_takes_no_offer() {
     let mut survivor = Survivor::new(Vec::new(), 0);
     survivor.replica.handle(survivor.now, Event::Kept(KeptEvent::Offered(4, Vec::new())));
     assert_matches!(&kept_actions(survivor.wait(0))[..], [KeptAction::Answer(4, false)]);
+}
+
+#[test]
+fn an_offer_that_its_sender_has_given_up_tells_of_no_gap() {
+    let gap = KeptEntry::parse("1800000000000|gap|3|1799999000000|#ops|").expect("a gap");
+    for (age, left) in [(4_020, 2), (4_021, 1)] {
+        let mut entries = vec![trigger(9, 1, "error"), gap.clone()];
+        offers::drop_outdated_gap(&mut entries, Millis(gap.time().0 + age));
+        assert!(entries.len() == left && entries[0].alert().is_some(), "{entries:?}");
+    }
 }

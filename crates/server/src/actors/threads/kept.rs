@@ -6,14 +6,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender};
 use std::thread::JoinHandle;
-use std::time::Duration;
 
 use bytes::Bytes;
 use chat::{KeptEntry, Millis};
 use http_body_util::Full;
 use hyper::Request;
 use plainsong_consensus::ReplicaId;
-use plainsong_replica::replica::alone::{KEPT_BYTES_MAX, KeptEvent, KeptId};
+use plainsong_replica::replica::alone::{KEPT_BYTES_MAX, KeptEvent, KeptId, offer_time};
 use plainsong_replica::replica::events::Event;
 use plainsong_replica::wire::offer::Offer;
 use plainsong_storage::kept::KeptFiles;
@@ -26,11 +25,6 @@ use crate::actors::envelope::ActorSender;
 use crate::actors::links::{Identity, random_bits};
 use crate::http::route::{OFFER_HEADER, OFFER_PATH};
 use crate::outbound::{AnyError, HttpClient, with_causes};
-
-/// How long a peer gets for an offer, and in addition for each of its entries. Four that do not answer take less than the wait before
-/// a replica pages alone.
-const OFFER_TIME: Duration = Duration::from_secs(4);
-const ENTRY_TIME: Duration = Duration::from_millis(10);
 
 enum FileJob {
     Write(KeptId, String),
@@ -118,7 +112,7 @@ impl Offerer {
         let (web_url, cluster) = web_url.zip(shared.introduction().cluster).ok_or("it has no web port")?;
         let (offer, header, body) = Offer::new(&access.credentials, cluster, random_bits(), entries);
         let request = Request::post(format!("{web_url}{OFFER_PATH}")).header(OFFER_HEADER, header);
-        let limit = OFFER_TIME + ENTRY_TIME * u32::try_from(entries.len())?;
+        let limit = offer_time(entries.len());
         let response = timeout(limit, self.client.fetch(request.body(Full::new(Bytes::from(body)))?)).await??;
         Ok(offer.is_taken(response.body()))
     }

@@ -1,13 +1,18 @@
 //! A draft changes nothing in the state, and writes nothing to the disk.
 
-use chat::{DraftChange, DraftEntry, DraftScope, Due, FIRST_DRAFT_INDEX, KeptEntry, Outcome, Read as _, reads};
+use chat::{DraftChange, DraftEntry, DraftScope, Due, FIRST_DRAFT_INDEX, KeptEntry, Outcome, reads};
 
 use super::*;
 
 #[test]
 fn a_draft_builds_on_uncommitted_entries_and_leaves_the_state_and_its_files_as_they_were() {
     let dir = dir();
-    let (_, mut model, mut state) = lived(dir.path(), 5, 100, 20);
+    let (_, mut model, mut state) = lived(dir.path(), 4, 100, 20);
+    let body = Body::Allow(plainsong_replica::machine::FLOOR);
+    let index = model.applied().next();
+    state.begin().expect("it begins");
+    apply_both(&mut model, &mut state, &Entry { index, term: Term(50), time: 1_800_000_000_000, body });
+    state.commit().expect("it commits");
     let mut draft = state.connect_for_drafts().expect("it connects");
     let member = Member { id: ReplicaId(9), incarnation: Incarnation(9) };
     let next = model.applied().0 + 1;
@@ -26,7 +31,7 @@ fn a_draft_builds_on_uncommitted_entries_and_leaves_the_state_and_its_files_as_t
             let line = format!("1|bot#{next}|@{n}|monitor||||35|#lone||{n}||{}", "x".repeat(60_000));
             let change = DraftChange::Kept(KeptEntry::parse(&line).expect("an entry"));
             let entry = DraftEntry { index: FIRST_DRAFT_INDEX + n, time: Millis(1), quota: Quota::NONE, change };
-            assert!(matches!(draft.apply(&entry).expect("it is applied").outcome, Outcome::Triggered { .. }));
+            std::assert_matches!(draft.apply(&entry).expect("it is applied").outcome, Outcome::Triggered { .. });
         }
         let query = reads::FindDueWork { room: AccountId(next + 1), now: Millis(1) }.into();
         let answer = draft.answer(&query, DraftScope { pages_kept: true, ..DraftScope::default() });

@@ -68,7 +68,9 @@ fn until(updates: &StateEvent) -> Index {
             assert!(own.iter().all(|own| own.outcome.is_ok()), "all of them have their effect");
             *until
         }
-        StateEvent::Answer(..) | StateEvent::Synced(_) | StateEvent::Damaged => panic!("nothing of the kind was asked"),
+        StateEvent::Answer(..) | StateEvent::Draft(_) | StateEvent::Synced(_) | StateEvent::Damaged => {
+            panic!("nothing of the kind was asked")
+        }
     }
 }
 
