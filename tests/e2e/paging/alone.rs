@@ -100,7 +100,7 @@ fn an_alert_pages_while_all_disks_are_full() {
     enclose(|| {
         let network = Network::make(3)?;
         let mount = |cluster: &Cluster| (1..=3).try_for_each(|id| mount_small_disk(&cluster.data_dir(id), 128));
-        let (cluster, team) = start(&network.hosts(), "", mount)?;
+        let (cluster, team) = start(&network.hosts(), "web: { metrics: [10.77.0.254] }", mount)?;
         let ballast = |id| cluster.data_dir(id).join("ballast");
         cluster.ids().into_iter().try_for_each(|id| fill_disk(&ballast(id), 0))?;
         wait_until("the disks are known to be full", PATIENCE, || {
