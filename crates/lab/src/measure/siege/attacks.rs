@@ -170,6 +170,7 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("valid-events", oncall_web::valid_events),
     beside_pages("alert-groups", oncall_web::alert_groups),
     beside_pages("job-pings", oncall_web::job_pings),
+    beside_pages("false-replicas", oncall_web::false_replicas),
     beside_pages("calendars", oncall_web::calendars),
     beside_pages("shifts", oncall_week::shifts),
     beside_pages("handoffs", oncall_week::handoffs),

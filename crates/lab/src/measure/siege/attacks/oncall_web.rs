@@ -105,6 +105,17 @@ pub fn paging_health(context: &mut AttackContext) -> anyhow::Result<()> {
     flood(context, &[http::anonymous_request("GET /health/paging", b"").into()])
 }
 
+/// Poses as a replica that offers kept alerts or tells of a recovery, with wrong proofs.
+pub fn false_replicas(context: &mut AttackContext) -> anyhow::Result<()> {
+    let hex = "0".repeat(64);
+    let offer = format!(
+        "POST /cluster/kept HTTP/1.1\r\nHost: h\r\nPlainsong-Offer: offer|1|1|{hex}|{hex}\r\nContent-Length: {BODY_BYTES}\r\n\r\n{}",
+        "x".repeat(BODY_BYTES)
+    );
+    let claim = |body: &str| http::anonymous_request("POST /cluster/succession", body.as_bytes()).into();
+    flood(context, &[offer.as_bytes().into(), claim(&format!("succession|1|-|{hex}")), claim(&"|".repeat(BODY_BYTES))])
+}
+
 /// Attacks all web ports. Connection `n` repeats request `n % requests.len()` until the end.
 pub fn flood(context: &mut AttackContext, requests: &[Rc<[u8]>]) -> anyhow::Result<()> {
     Swarm { at: context.at.web.clone(), connections: CONNECTIONS, reads: true }
