@@ -178,7 +178,7 @@ impl KeptEntry {
         let Some(gap) = rest.strip_prefix("gap|") else {
             // Entries do not nest.
             let is_nested = rest.strip_prefix('|').is_some_and(|request| request.starts_with(Self::OP));
-            return Self::new(time, Command::parse(Some(rest).filter(|_| !is_nested)?)?);
+            return Self::new(time, Command::parse((!is_nested).then_some(rest)?)?);
         };
         let [replica, since, rooms, paged] = gap.split('|').collect::<Vec<_>>()[..] else { return None };
         let account = |id| storable(id).map(AccountId);
