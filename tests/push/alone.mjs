@@ -89,7 +89,10 @@ describe('paging alone', { concurrency: 5 }, () => {
       url: `http://127.0.0.1:${web}/rooms/ops/incidents?alertmanager`,
       http_config: { authorization: { credentials: key } },
     }));
-    const config = { route: { receiver: 'ops', group_wait: '1s', group_interval: '10s' }, receivers: [{ name: 'ops', webhook_configs: hooks }] };
+    const config = {
+      route: { receiver: 'ops', group_wait: '1s', group_interval: '10s' },
+      receivers: [{ name: 'ops', webhook_configs: hooks }],
+    };
     const address = `127.0.0.1:${await freePort()}`;
     const flags = ['--config.file=config.yml', '--storage.path=data', `--web.listen-address=${address}`, '--cluster.listen-address='];
     t.after((await runServer(['prometheus-alertmanager', ...flags], JSON.stringify(config), `http://${address}/-/ready`)).stop);
@@ -122,7 +125,10 @@ describe('paging alone', { concurrency: 5 }, () => {
     await awaitLine(anna, 'history|#ops', /For \d+ seconds from .* could store no alerts. Meanwhile it paged anna\./);
     await passTest(anna, phones.anna);
     const all = ['FIRING DiskFull', 'the queue is stuck', 'the till is down'];
-    assert.deepEqual(await incidents(anna), all.map((text) => `acknowledged ${text}`));
+    assert.deepEqual(
+      await incidents(anna),
+      all.map((text) => `acknowledged ${text}`),
+    );
     assert.deepEqual([phones.anna.pages.filter(({ message }) => !message.includes('test')).length, phones.bob.pages.length], [1, 0]);
   });
 
@@ -134,7 +140,11 @@ describe('paging alone', { concurrency: 5 }, () => {
     const event = (action, dedup) => ({ routing_key: key, event_action: action, dedup_key: dedup, payload: { summary: dedup } });
     await alert('disk at 90%', 'dedup=disk&severity=warning');
     await alert('blip', 'dedup=blip');
-    const group = (/** @type {string} */ status) => ({ receiver: 'ops', groupKey: 'g', alerts: [{ status, labels: { alertname: 'Short' } }] });
+    const group = (/** @type {string} */ status) => ({
+      receiver: 'ops',
+      groupKey: 'g',
+      alerts: [{ status, labels: { alertname: 'Short' } }],
+    });
     for (const [path, body] of /** @type {[string, string | object][]} */ ([
       ['/v2/enqueue', event('trigger', 'event')],
       ['/v2/enqueue', event('resolve', 'blip')],
@@ -163,7 +173,10 @@ describe('paging alone', { concurrency: 5 }, () => {
   });
 
   it('an open incident escalates, Pushover acknowledges it, and the outage itself rings once', async (t) => {
-    const { anna, bob, kept, loseMajority, phones, page, pushover, regainMajority } = await start(t, { escalate: '20s', clusterRoom: '#ops' });
+    const { anna, bob, kept, loseMajority, phones, page, pushover, regainMajority } = await start(t, {
+      escalate: '20s',
+      clusterRoom: '#ops',
+    });
     await bob.ok(`contact|pushover|${pushover.addUser()}`);
     await anna.ok(`acknowledge|${await page('', 'in hand')}`);
     await page('', 'the site is down');
@@ -195,7 +208,9 @@ describe('paging alone', { concurrency: 5 }, () => {
     cluster.launch(survivors[0]);
     const { message } = await phones.anna.awaitNote('kept on the disk');
     assert.doesNotMatch(message, /only in the state/);
-    await until('the answered one rings', () => phones.anna.pages.some(({ message }) => REMARK.test(message) && message.includes('db is down')));
+    await until('the answered one rings', () =>
+      phones.anna.pages.some(({ message }) => REMARK.test(message) && message.includes('db is down')),
+    );
   });
 
   it('two of five each page, and one tap stops both', async (t) => {
