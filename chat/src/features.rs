@@ -258,6 +258,8 @@ features! {
     OnCallLinks = 21,
     /// A restore can make a room private, whoever owns it.
     RestoredPrivacy = 21,
+    /// A page can fail because the operator's account has not accepted the service's terms.
+    UnacceptedTerms = 21,
 }
 
 #[cfg(test)]

@@ -92,6 +92,8 @@ tokens! {
         Certificate = "certificate",
         /// A repeat was not sent, because the rest of the quota is kept for new incidents. It needs that feature too.
         Reserved = "reserved",
+        /// The operator's account has not accepted the service's new terms. It needs [`crate::Feature::UnacceptedTerms`].
+        Terms = "terms",
     }
 }
 
@@ -114,6 +116,7 @@ impl ServiceFailure {
             Self::Refused => format!("{service} refused the request"),
             Self::Certificate => format!("the {service} certificate is not trusted"),
             Self::Reserved => format!("the rest of today's {service} quota is kept for new incidents"),
+            Self::Terms => format!("the operator's {service} account has not accepted the new terms of service"),
         }
     }
 }

@@ -22,8 +22,8 @@ pub(crate) struct Outage {
 
 impl Outage {
     pub fn is_lasting(self, now: Instant) -> bool {
-        use ServiceFailure::{Certificate, InvalidToken, NotSetUp, Quota};
-        matches!(self.failure, Certificate | InvalidToken | NotSetUp | Quota) || self.since + BLIP_MAX <= now
+        use ServiceFailure::{Certificate, InvalidToken, NotSetUp, Quota, Terms};
+        matches!(self.failure, Certificate | InvalidToken | NotSetUp | Quota | Terms) || self.since + BLIP_MAX <= now
     }
 
     fn continuing(earlier: Option<Self>, failure: ServiceFailure, now: Instant) -> Self {

@@ -83,7 +83,7 @@ impl Retries {
         for failure in self.failures.values_mut() {
             // Only ntfy's probe sees the quota.
             let is_over = |failure: &mut ServiceFailure| {
-                *failure == ServiceFailure::InvalidToken
+                matches!(failure, ServiceFailure::InvalidToken | ServiceFailure::Terms)
                     || *failure == ServiceFailure::Quota && self.method == ContactMethod::Ntfy
             };
             failure.take_if(is_over);

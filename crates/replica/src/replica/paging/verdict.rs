@@ -326,6 +326,12 @@ fn describe_failure(method: ContactMethod, failure: ServiceFailure) -> (String, 
         (_, ServiceFailure::InvalidToken | ServiceFailure::NotSetUp) => {
             format!("put a valid token into `oncall.{method}.token_file`")
         }
+        (_, ServiceFailure::Terms) => {
+            format!(
+                "sign in to {}'s web app with that account, and accept them; a new token does not help",
+                method.title()
+            )
+        }
         (_, ServiceFailure::RateLimit) => {
             "exempt the replicas from it, and set `behind-proxy` if ntfy has a proxy".to_owned()
         }

@@ -19,6 +19,10 @@ const TEST_RINGING: [(&str, &str); 2] = [("retry", "300"), ("expire", "240")];
 const NTFY_DAILY_QUOTA: u64 = 42908;
 /// Its code for an address with too many failed logins.
 const NTFY_LOCKED_OUT: u64 = 42909;
+/// Its code for an account that has not accepted new terms of service by their deadline.
+const NTFY_TERMS: u64 = 40303;
+/// Keeps a message from ntfy's pushes. Those are rationed for senders who do not pay, and a page beyond the ration still gets status 200.
+const WITHOUT_PUSH: (&str, &str) = ("Firebase", "no");
 
 type Built = http::Result<Request<Full<Bytes>>>;
 
@@ -56,27 +60,30 @@ impl Api<'_> {
 
     fn publish(&self, topic: &ServiceId, content: &Content, button: Option<&Button>) -> Built {
         let Wording { title, text, link, runbook } = Wording::new(content, self.web_url);
-        let priority = match content {
-            Content::Page { .. } | Content::Test => 5,
-            Content::Notice { .. } | Content::Withheld | Content::Tapped { paging: 1.., .. } => 3,
-            Content::Tested | Content::Tapped { .. } => 2,
+        let (header, value) = WITHOUT_PUSH;
+        let request = self.authorize(Request::post(format!("{}/", self.url)));
+        let (priority, request) = match content {
+            Content::Page { .. } | Content::Test => (5, request),
+            Content::Notice { .. } | Content::Withheld | Content::Tapped { paging: 1.., .. } => (3, request),
+            Content::Tested | Content::Tapped { .. } => (2, request.header(header, value)),
         };
         let mut body = json!({ "topic": topic.as_str(), "title": title, "message": text, "priority": priority });
         // With `click` or `clear`, Android would keep sounding its alarm with no notification left to dismiss.
         let mut actions = Vec::new();
         if let Some(Button { topic, token }) = button {
             let url = format!("{}/{}", self.public_url, topic.as_str());
-            actions
-                .push(json!({ "action": "http", "label": "Acknowledge", "method": "POST", "url": url, "body": token }));
+            // A phone can share its address, and so its ration, with the replicas.
+            actions.push(json!({
+                "action": "http", "label": "Acknowledge", "method": "POST", "url": url, "body": token,
+                "headers": { header: value },
+            }));
         }
         actions.extend(link.map(|link| json!({ "action": "view", "label": "Open", "url": link })));
         actions.extend(runbook.map(|link| json!({ "action": "view", "label": "Runbook", "url": link })));
         if !actions.is_empty() {
             body["actions"] = actions.into();
         }
-        self.authorize(Request::post(format!("{}/", self.url)))
-            .header(CONTENT_TYPE, "application/json")
-            .body(body.to_string().into())
+        request.header(CONTENT_TYPE, "application/json").body(body.to_string().into())
     }
 
     fn authorize(&self, request: Builder) -> Builder {
@@ -161,6 +168,7 @@ fn refusal(call: &Call, status: StatusCode, body: &Value) -> ServiceFailure {
         body.get(field).is_some() || body["errors"][0].as_str().is_some_and(|error| error.contains(field))
     };
     match (call.method(), status.as_u16()) {
+        (ContactMethod::Ntfy, 403) if body["code"] == NTFY_TERMS => ServiceFailure::Terms,
         // The token is valid, or there is none.
         (_, 403) if matches!(call, Call::ReadTopic { .. } | Call::ReadQuota) => ServiceFailure::Refused,
         (ContactMethod::Ntfy, 429) if body["code"] == NTFY_LOCKED_OUT => ServiceFailure::InvalidToken,
@@ -184,8 +192,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn only_a_plain_confirmation_goes_without_a_push() {
+        let api = Api { url: "http://ntfy", public_url: "http://ntfy", token: None, web_url: None };
+        for (content, is_pushed) in [
+            (Content::Test, true),
+            (Content::Withheld, true),
+            (Content::Tapped { acknowledged: 1, paging: 1 }, true),
+            (Content::Tapped { acknowledged: 1, paging: 0 }, false),
+            (Content::Tapped { acknowledged: 0, paging: 0 }, false),
+            (Content::Tested, false),
+        ] {
+            let request = api.publish(&ServiceId::default(), &content, None).expect("it is valid");
+            assert_eq!(request.headers().get("firebase").is_none_or(|value| value != "no"), is_pushed, "{content:?}");
+        }
+    }
+
+    #[test]
     fn each_failure_has_its_cause() {
-        use ServiceFailure::{Broken, InvalidKey, InvalidToken, Quota, RateLimit, Refused};
+        use ServiceFailure::{Broken, InvalidKey, InvalidToken, Quota, RateLimit, Refused, Terms};
         let ntfy = Call::Publish { topic: ServiceId::default(), content: Content::Test, button: None };
         let pushover =
             Call::Send { user: ServiceId::default(), content: Content::Test, tag: Some(ServiceId::default()) };
@@ -198,6 +222,8 @@ mod tests {
             (&ntfy, 429, r#"{"code":42908}"#, Quota),
             (&ntfy, 429, r#"{"code":42901}"#, RateLimit),
             (&ntfy, 403, r#"{"code":40301}"#, InvalidToken),
+            (&ntfy, 403, r#"{"code":40303}"#, Terms),
+            (&poll, 403, r#"{"code":40303}"#, Terms),
             (&ntfy, 200, "<html>", Broken),
             (&ntfy, 301, "{}", Broken),
             (&pushover, 429, r#"{"status":0}"#, Quota),

@@ -3,7 +3,7 @@
 //! Holds: After an outage of ntfy or Pushover of up to 30 seconds, a phone rings within 15 seconds.
 
 use chat::ContactMethod::{self, Ntfy, Pushover};
-use chat::ServiceFailure::{Broken, InvalidToken, NoAnswer, Quota, RateLimit};
+use chat::ServiceFailure::{Broken, InvalidToken, NoAnswer, Quota, RateLimit, Terms};
 use plainsong_replica::replica::paging::channels::{Call, Content};
 
 use super::phones::start_with_phones;
@@ -174,6 +174,19 @@ fn a_revoked_token_does_not_lock_the_address_out_and_a_new_one_pages_at_once() {
     world.request("set|#ops|escalate|1h");
     world.set_service_everywhere(Ntfy, Works);
     assert_eq!(world.await_rings(1, 3 * SECOND), ["anna"]);
+}
+
+#[test]
+fn unaccepted_terms_have_their_own_remedy_and_accepting_them_pages() {
+    let mut world = start_with_all_phones(7, Ntfy, false);
+    world.set_service_everywhere(Ntfy, Fails(Terms));
+    world.trigger();
+    world.await_condition(MINUTE, |world| {
+        let findings = world.paging_findings(world.current_leader(), Some("#ops"));
+        findings.iter().any(|finding| finding.is_problem() && finding.remedy.starts_with("sign in to ntfy's web app"))
+    });
+    world.set_service_everywhere(Ntfy, Works);
+    assert_eq!(world.await_rings(1, 30 * SECOND), ["anna"]);
 }
 
 #[test]

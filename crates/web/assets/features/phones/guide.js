@@ -8,7 +8,7 @@ import { makeConfirmation, makeRemoval, makeSteps } from './steps.js';
 
 /** @type {Texts} */
 const SUITS = {
-  ntfy: 'Wakes a silenced Android phone.',
+  ntfy: 'Wakes a silenced Android phone. A silenced iPhone rings once.',
   pushover: 'Wakes a silenced iPhone or Android phone.',
   push: 'Need no app, but do not wake a silenced phone.',
 };

@@ -20,7 +20,8 @@ const ADVICE = {
     settings: [
       'Android: in the app, turn on “Keep alerting for highest priority” and “Instant delivery”.',
       'Android: let its “Max priority” notifications override Do Not Disturb, and turn off battery optimisation for it.',
-      'iPhone: ntfy stays silent while the phone is muted. Use Pushover if you can.',
+      'iPhone: in the app’s settings, turn on “Critical alerts for max priority”, and allow them when iOS asks. That needs version 1.9.',
+      'iPhone: a page rings only once, and you must unlock the phone to acknowledge it.',
     ],
   },
   pushover: {

@@ -24,12 +24,14 @@ pub(super) mod web_push;
 use std::time::{Duration, Instant};
 
 use chat::{
-    AccountId, Answer, Contact, ContactMethod, ContactState, Name, Outcome, PageRecord, PageResult, PhoneEntry,
-    PhoneKey, PhonePage, reads,
+    AccountId, Answer, Contact, ContactMethod, ContactState, Feature, Name, Outcome, PageRecord, PageResult,
+    PhoneEntry, PhoneKey, PhonePage, ServiceFailure, reads,
 };
+use plainsong_consensus::Format;
 
 use super::context::{Cx, PhoneTag};
 use super::page::PageId;
+use crate::machine::format_of;
 use crate::replica::tasks::TaskReply;
 use crate::session::messages::{SessionId, Slot};
 use crate::wire::paging::HealthReport;
@@ -219,16 +221,24 @@ impl Channels {
             [(ContactMethod::Ntfy, self.ntfy.advance(cx)), (ContactMethod::Pushover, self.pushover.advance(cx))]
         {
             for (requester, failure) in ended {
-                let result = match failure {
-                    None => PageResult::Accepted,
-                    Some(failure) => PageResult::Service(method, failure),
-                };
+                let result = page_result(method, failure, cx.formats.allowed);
                 match requester {
                     Requester::Pager(id) => self.ended_pages.push((id, method, result)),
                     Requester::Session(session, slot) => self.ended_tests.push((session, slot, result)),
                 }
             }
         }
+    }
+}
+
+/// A result enters the log, so it must be one that all readers of the `allowed` format know.
+fn page_result(method: ContactMethod, failure: Option<ServiceFailure>, allowed: Format) -> PageResult {
+    match failure {
+        None => PageResult::Accepted,
+        Some(ServiceFailure::Terms) if allowed < format_of(Feature::UnacceptedTerms) => {
+            PageResult::Service(method, ServiceFailure::InvalidToken)
+        }
+        Some(failure) => PageResult::Service(method, failure),
     }
 }
 

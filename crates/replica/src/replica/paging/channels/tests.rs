@@ -59,3 +59,9 @@ fn a_tap_at_ntfy_is_confirmed_as_a_test_or_with_its_incidents() {
         );
     }
 }
+
+#[test]
+fn unaccepted_terms_are_logged_only_in_a_format_that_has_them() {
+    let words = [20, 21].map(|format| page_result(ContactMethod::Ntfy, Some(ServiceFailure::Terms), Format(format)));
+    assert_eq!(words.map(|result| result.to_string()), ["ntfy:invalid-token", "ntfy:terms"]);
+}

@@ -24,7 +24,7 @@ const UNSUPPORTED_PAUSE: Duration = Duration::from_secs(60 * 60);
 pub(super) struct Quota {
     /// The daily messages, if the server has said so.
     limit: Option<u64>,
-    /// A day since 1970, and the messages that it has used. ntfy starts afresh at midnight UTC.
+    /// A day since 1970, and the messages that it has used. ntfy's own day can begin at another hour, which the next read corrects.
     used: (u64, u64),
     last_repeat: Millis,
     is_outdated: bool,
