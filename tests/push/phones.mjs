@@ -103,6 +103,19 @@ describe('pages to phones', { concurrency: 3 }, () => {
     await reaches(await page('', 'c'), /accepted\|2 of 3 members, not by every method \(.*status 7\)/);
   });
 
+  it('a tap on the newest page also acknowledges the earlier one that it lists', async (t) => {
+    const { anna, addTopic, page, reaches } = await startTeam(t);
+    const phone = await addTopic(anna);
+    const [earlier] = await anna.ok('trigger|#ops||disk|the disk is filling');
+    await phone.awaitNote('the disk is filling');
+    const id = await page('', 'the database is down');
+    const note = await phone.awaitNote('the database is down');
+    assert.equal(note.message, `the database is down\nIncident ${id} in #ops\nAlso waiting for you:\nthe disk is filling`);
+    await phone.tap(note);
+    await phone.awaitNote('You have acknowledged 2 incidents');
+    await reaches(earlier, /acknowledged\|anna/);
+  });
+
   it('ntfy says why a tap has not acknowledged, and a hand-over names its sender', async (t) => {
     const { anna, cluster, add, addTopic, page } = await startTeam(t);
     const phone = await addTopic(anna);

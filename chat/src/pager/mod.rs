@@ -114,7 +114,7 @@ pub use phones::due_notices::DueNotice;
 pub use phones::entries::PhoneEntry;
 pub use phones::ntfy_servers::{NtfyServer, NtfyServers};
 pub use phones::page_result::{Degraded, PageResult, ServiceFailure};
-pub use phones::page_summary::{PageLine, PageSummary};
+pub use phones::page_summary::{PageLine, PageSummary, WaitingIncidents};
 pub use phones::phone_page::{PageRecord, PhonePage, RingingPage};
 pub use phones::queries::{OwnContacts, RingingStatus};
 pub use phones::unreached::{Unreached, UnreachedIncident};

@@ -27,6 +27,7 @@ mod story;
 mod targets;
 mod three_rules;
 mod urgency;
+mod waiting;
 
 use crate::{Due, DueWork, Read, reads};
 use proptest::prelude::*;

@@ -22,7 +22,7 @@ pub struct ConfirmedPage {
     pub text: String,
     /// The number of incidents whose steps are still to be taken.
     pub count: usize,
-    /// Those incidents, oldest first.
+    /// Those incidents and the [waiting](PageSummary::waiting) ones, oldest first.
     pub incidents: Vec<MessageId>,
     /// What the page says about them.
     pub summary: PageSummary,
@@ -38,6 +38,13 @@ pub struct ConfirmedPage {
     pub phone_key: Option<PhoneKey>,
     /// Whether the account has been paged for all of the incidents as they are, and nobody has reacted since.
     pub is_repeat: bool,
+}
+
+impl ConfirmedPage {
+    /// Returns the steps of all incidents that a tap on the page acknowledges.
+    pub fn covered_steps(&self) -> Vec<Step> {
+        [&self.steps[..], &self.summary.waiting.steps].concat()
+    }
 }
 
 /// Returns the account and the result of an incident's pages, newest first, as far as they stay with its message.
@@ -102,6 +109,9 @@ pub(crate) fn confirm_page<S: Storage>(
         Some((steps @ 1.., id)) if !has_risen => latest_pages(storage, id)?.iter().take(steps as usize).any(has_rung),
         _ => false,
     };
+    let summary = page_summary::read(storage, room, account, &incidents)?;
+    let mut covered = Vec::from_iter(open.iter().chain(&summary.waiting.steps).map(|step| step.incident));
+    covered.sort_unstable();
     Ok(Some(ConfirmedPage {
         is_repeat,
         account: member.name,
@@ -109,8 +119,8 @@ pub(crate) fn confirm_page<S: Storage>(
         text: beginning(&message.text).to_owned(),
         from: message.from,
         count: open.len(),
-        summary: page_summary::read(storage, room, &incidents)?,
-        incidents: open.iter().map(|step| step.incident).collect(),
+        summary,
+        incidents: covered,
         subscriptions: storage.subscriptions(Subscribed::Account(account))?,
         key: storage.push_key()?,
         steps: open,

@@ -12,3 +12,4 @@ pub(super) mod phone_page;
 pub(super) mod queries;
 pub(super) mod taps;
 pub(super) mod unreached;
+mod waiting;

@@ -1,8 +1,9 @@
 //! Decides what a page says about its incidents. Each of them is either listed or counted.
 
+use super::waiting;
 use crate::pager::incidents::cards::{Card, CardAlerts};
 use crate::pager::incidents::details::TimelineDetails;
-use crate::{AccountId, AlertList, Incident, MessageId, Name, Severity, Storage, Urgency, shorten};
+use crate::{AccountId, AlertList, Incident, MessageId, Name, Severity, Step, Storage, Urgency, shorten};
 
 /// The maximum length of a title in the list.
 const LINE_TITLE_BYTES_MAX: usize = 120;
@@ -10,6 +11,8 @@ const LINE_TITLE_BYTES_MAX: usize = 120;
 const LINE_EXTRA_BYTES: usize = 24;
 /// The size of the list. With the counts after it, it fits Pushover's 1,024 characters.
 const LIST_BYTES_MAX: usize = 640;
+/// The part of that which the [`WaitingIncidents`] may take.
+const WAITING_BYTES_MAX: usize = LIST_BYTES_MAX / 2;
 /// The number of severities that are counted separately.
 const COUNTED_SEVERITIES_MAX: usize = 4;
 /// After this much text, the other incidents are counted without being read.
@@ -30,6 +33,17 @@ pub struct PageSummary {
     pub as_of: u64,
     /// The urgency of the most urgent incident.
     pub urgency: Urgency,
+    /// What follows the page's own incidents.
+    pub waiting: WaitingIncidents,
+}
+
+/// The person's earlier incidents that a page covers too. They are unanswered and no more urgent, and take no step.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct WaitingIncidents {
+    /// What each of them is waiting for, oldest first.
+    pub steps: Vec<Step>,
+    /// The listed ones, in the same order as a page's own. The others are only counted.
+    pub lines: Vec<PageLine>,
 }
 
 /// The incidents of a page that have the same alert name and severity.
@@ -77,7 +91,12 @@ impl PageLine {
     }
 }
 
-pub(crate) fn read<S: Storage>(storage: &S, room: AccountId, incidents: &[Incident]) -> Result<PageSummary, S::Error> {
+pub(crate) fn read<S: Storage>(
+    storage: &S,
+    room: AccountId,
+    account: AccountId,
+    incidents: &[Incident],
+) -> Result<PageSummary, S::Error> {
     let overflow = storage.paging_condition(room)?.overflow;
     let mut summary = PageSummary::default();
     let mut cards = Vec::new();
@@ -96,6 +115,7 @@ pub(crate) fn read<S: Storage>(storage: &S, room: AccountId, incidents: &[Incide
     for card in unlisted {
         summary.count(card.severity.as_ref());
     }
+    summary.add_waiting(storage, waiting::find(storage, room, account, incidents, summary.urgency)?)?;
     Ok(summary)
 }
 
@@ -142,6 +162,22 @@ impl PageSummary {
             }
         }
         Ok(unlisted)
+    }
+
+    /// They get only the space that is left, so that they never hide what is new.
+    fn add_waiting<S: Storage>(&mut self, storage: &S, waiting: Vec<(Card, Incident)>) -> Result<(), S::Error> {
+        let mut cards = Vec::new();
+        for (card, incident) in waiting {
+            self.as_of = self.as_of.max(incident.version).max(card.tracking.grown);
+            self.waiting.steps.push(incident.step());
+            cards.push(card);
+        }
+        cards.sort_by_key(Card::order);
+        let bytes_left = LIST_BYTES_MAX.saturating_sub(self.lines.iter().map(PageLine::bytes).sum());
+        let mut listed = Self::default();
+        listed.list(storage, &cards, bytes_left.min(WAITING_BYTES_MAX))?;
+        self.waiting.lines = listed.lines;
+        Ok(())
     }
 
     fn count(&mut self, severity: Option<&Severity>) {

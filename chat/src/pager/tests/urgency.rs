@@ -312,7 +312,8 @@ fn only_the_page_of_a_hand_over_names_who_has_sent_it() {
     for (steps, expected) in [("ann#1|37|ID|cy", Some("ann")), ("ann#1|37|ID", None), ("ann#1|37|ID|cy, paged 5", None)]
     {
         let story = Story::after(SenderKind::Plain, &format!("fire, {steps}"));
-        let Ok(summary) = crate::pager::phones::page_summary::read(&story.world.state, ROOM, story.open().as_slice());
+        let Ok(summary) =
+            crate::pager::phones::page_summary::read(&story.world.state, ROOM, AccountId(5), story.open().as_slice());
         assert_eq!(summary.lines[0].handed_over_by.as_ref().map(Name::as_str), expected, "{steps}");
     }
 }

@@ -7,9 +7,11 @@
 //! [warning] 38 × DiskFilling
 //! and 2 more: 1 warning, 1 info
 //! 41 incidents in #ops
+//! Also waiting for you:
+//! [warning] BackupLate
 //! ```
 
-use chat::{PageLine, Severity, contains_words, shorten};
+use chat::{PageLine, Severity, WaitingIncidents, contains_words, shorten};
 use plainsong_replica::replica::paging::Page;
 
 use crate::text::{LINE_SEPARATOR, without_markup};
@@ -56,10 +58,11 @@ impl PageText {
         if *count > first.count {
             title += &format!(" (+{} more)", count - first.count);
         }
-        let mut body = lines.join("\n");
+        let waiting = describe_waiting(&summary.waiting);
+        let mut body = shorten(&lines.join("\n"), BODY_BYTES_MAX.saturating_sub(waiting.len())) + &waiting;
         let runbook = alert.runbook().filter(|url| !body.contains(url)).map(|url| format!("\nRunbook: {url}"));
         body.extend(runbook.filter(|line| body.len() + line.len() <= BODY_BYTES_MAX));
-        Self { title, body: shorten(&body, BODY_BYTES_MAX), runbook: alert.runbook().map(str::to_owned) }
+        Self { title, body, runbook: alert.runbook().map(str::to_owned) }
     }
 }
 
@@ -87,6 +90,17 @@ fn with_prefix(line: &PageLine, words: &str) -> String {
     let severity = line.severity.as_ref().map(|severity| format!("[{severity}] ")).unwrap_or_default();
     let sender = line.handed_over_by.as_ref().map(|name| format!("Handed to you by {name}: ")).unwrap_or_default();
     format!("{sender}{severity}{words}")
+}
+
+/// Returns the lines that follow the page's own incidents, each after a line break.
+fn describe_waiting(WaitingIncidents { steps, lines }: &WaitingIncidents) -> String {
+    let listed = String::from_iter(lines.iter().map(|line| format!("\n{}", with_prefix(line, &describe(line)))));
+    match steps.len() - lines.iter().map(|line| line.count).sum::<usize>() {
+        0 if lines.is_empty() => String::new(),
+        0 => format!("\nAlso waiting for you:{listed}"),
+        more if lines.is_empty() => format!("\nAlso waiting for you: {more} more"),
+        more => format!("\nAlso waiting for you:{listed}\nand {more} more"),
+    }
 }
 
 fn describe_counted(counted: &[(Option<Severity>, usize)]) -> Option<String> {

@@ -28,7 +28,7 @@ mod retries;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use chat::{ConfirmedPage, ContactMethod, Effect, Fact, PageResult, Subscription, SubscriptionId, Urgency};
+use chat::{ConfirmedPage, ContactMethod, Effect, Fact, MessageId, PageResult, Subscription, SubscriptionId, Urgency};
 use plainsong_consensus::{Boot, Index, Member, Term};
 use plainsong_replica::replica::paging::{Page, PageId};
 
@@ -95,6 +95,7 @@ pub struct SentPage {
     pub account: u64,
     /// The oldest incident in the page.
     pub incident: u64,
+    /// The incidents that it is a step of.
     incidents: Vec<u64>,
     pub count: usize,
     pub began: Time,
@@ -416,16 +417,26 @@ impl Paging {
             .lines
             .iter()
             .map(|line| line.count)
-            .chain(page.summary.counted.iter().map(|(_, count)| *count));
+            .chain(page.summary.counted.iter().map(|(_, count)| *count))
+            .chain([page.summary.waiting.steps.len()]);
         ensure!(
             Taps,
             shown.sum::<usize>() == page.incidents.len(),
             "{page:?} does not list or count each of its incidents"
         );
+        for waiting in &page.summary.waiting.steps {
+            let is_lesser = |other: &Incident| {
+                other.room == incident.room
+                    && reasons::urgencies(other, other.id).iter().any(|own| *own <= page.summary.urgency)
+            };
+            let other = model.paging.incident(waiting.incident.0);
+            ensure!(Taps, other.is_some_and(is_lesser), "{page:?} covers {other:?}, which is more urgent");
+        }
         incident
     }
 
     fn new_page(&self, now: Time, (pager, term): (Pager, Term), page: &Page, room: u64, account: u64) -> SentPage {
+        let is_due = |id: &&MessageId| page.summary.waiting.steps.iter().all(|step| step.incident != **id);
         SentPage {
             pager,
             term,
@@ -433,7 +444,7 @@ impl Paging {
             room,
             account,
             incident: page.incident.0,
-            incidents: page.incidents.iter().map(|id| id.0).collect(),
+            incidents: page.incidents.iter().filter(is_due).map(|id| id.0).collect(),
             count: page.count,
             began: now,
             urgency: page.summary.urgency,

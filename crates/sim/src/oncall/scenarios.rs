@@ -11,6 +11,7 @@ mod phones;
 mod targets;
 mod verdicts;
 mod visibility;
+mod waiting;
 
 use chat::Quota;
 use plainsong_consensus::Mode;

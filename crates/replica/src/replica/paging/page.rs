@@ -18,15 +18,15 @@ pub struct Page {
     pub account: Name,
     /// The room of the incidents.
     pub room: Name,
-    /// The oldest incident in the page.
+    /// The oldest incident that the page is a step of.
     pub incident: MessageId,
     /// The account that triggered the oldest incident.
     pub from: Name,
     /// The first 300 characters of the oldest incident's text.
     pub text: String,
-    /// The number of incidents in the page.
+    /// The number of incidents that it is a step of.
     pub count: usize,
-    /// Those incidents, oldest first.
+    /// Those incidents and the [waiting](PageSummary::waiting) ones, oldest first. A tap covers them all.
     pub incidents: Vec<MessageId>,
     /// What the page says about them.
     pub summary: PageSummary,

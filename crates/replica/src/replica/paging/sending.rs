@@ -102,7 +102,7 @@ impl Pager {
                 };
                 let named = PhonePage {
                     as_of: confirmed.summary.as_of,
-                    ..PhonePage::new(request.account, phone, request.room, &confirmed.steps, now(cx))
+                    ..PhonePage::new(request.account, phone, request.room, &confirmed.covered_steps(), now(cx))
                 };
                 let content = Content::Page {
                     page,

@@ -101,13 +101,14 @@ fn payload(chat: &Name, content: &PushContent) -> Vec<u8> {
 
 /// Builds the JSON of a page for the service worker. A worker of an earlier release shows it like a message.
 fn page_payload(page: &Page) -> Vec<u8> {
-    let Page { room, incident, from, text, count, incidents, summary, .. } = page;
+    let Page { room, incident, from, text, incidents, summary, .. } = page;
+    let count = incidents.len();
     let from = from.as_str();
     let text = notification_text(from, text);
     let mut fields =
         json!({ "chat": room.as_str(), "id": incident.0, "from": from, "text": text, "count": count, "page": true });
     let mut named = 1;
-    if *count > 1 {
+    if count > 1 {
         let free_bytes = PLAIN_BYTES_MAX.saturating_sub(fields.to_string().len() + r#","ids":[]"#.len());
         let id_bytes = incidents.last().unwrap_or(incident).to_string().len() + 1;
         named = (free_bytes / id_bytes).min(INCIDENT_IDS_MAX);

@@ -67,7 +67,7 @@ impl Reasons {
 }
 
 /// Returns the urgencies that an incident has had since the entry `since`. The model does not know which members pass for programs.
-fn urgencies(incident: &Incident, since: u64) -> Vec<Urgency> {
+pub(super) fn urgencies(incident: &Incident, since: u64) -> Vec<Urgency> {
     if incident.alert.is_none() {
         let is_test = incident.steps.iter().any(|step| step.named == Some(incident.sender));
         return [Urgency::Unrated, Urgency::Person].into_iter().chain(is_test.then_some(Urgency::Test)).collect();
