@@ -240,8 +240,14 @@ type Outcome = { problem: string; count: number; leftOut: number[] };
 type Shift = { name: string; from: number; until: number };
 /** An absence of `name`. For planned maintenance, which is a `Shift`, `name` has planned it. */
 type Absence = Shift & { id: string };
-/** An `override`, a `swap` or an `absence`. Only a swap has two periods. */
-type ScheduleEntry = { id: string; kind: string; author: string; isOutdated: boolean; periods: (Shift & { replaced?: string })[] };
+/** An `override`, a `swap` or an `absence`. Only a swap has two periods. One `isVoided` if a later absence takes some of its time. */
+type ScheduleEntry = {
+  id: string;
+  kind: string;
+  author: string;
+  isOutdated: boolean;
+  periods: (Shift & { replaced?: string; isVoided?: boolean })[];
+};
 /** What `schedule` adds to a room's shifts. Each of the `backups` is unbroken. In the times `held`, paging hours hold every page. */
 type Outlook = { backups: Shift[]; absences: Absence[]; planned: Shift[]; held?: Shift[] };
 /** The length of a rotation's shifts, and the start of the first, as the protocol has them. */

@@ -49,6 +49,8 @@ pub enum DataLine<'a> {
     Callable { room: &'a str, on_call: &'a str },
     /// For `oncall`: an override that has not ended.
     Override { name: &'a str, from: Millis, until: Millis },
+    /// For `oncall`: follows an override, with a part of it that does not count because its person is absent.
+    OverrideVoided { from: Millis, until: Millis },
     /// For `oncall`: the next account in the order of paging, with its number of Web Push subscriptions.
     OnCall { name: &'a str, subscriptions: u64 },
     /// For `oncall`: the maintenance in progress, and the member that set its end.
@@ -241,6 +243,7 @@ lines! { DataLine {
     "notify" Level { chat, level, mentions, newest },
     "rotation" Rotation { names: Commas, shift, start, escalate, ack_timeout },
     "override" Override { name, from, until },
+    "override_voided" OverrideVoided { from, until },
     "oncall" OnCall { name, subscriptions },
     "then" Then { after, targets: Commas },
     "skipped" Skipped { target, name, cause },
@@ -457,6 +460,7 @@ mod tests {
                 "override|bob|1970-01-01T00:00:00.000Z|TIME",
                 DataLine::Override { name: "bob", from: Millis(0), until: time },
             ),
+            ("override_voided|TIME|TIME", DataLine::OverrideVoided { from: time, until: time }),
             ("oncall|bob|2", DataLine::OnCall { name: "bob", subscriptions: 2 }),
             ("maintenance|bob|TIME", DataLine::Maintenance { by: "bob", until: time }),
             ("hours|mon 09:00-17:00[UTC]|-", DataLine::Hours { hours: "mon 09:00-17:00[UTC]", next_change: None }),

@@ -1,15 +1,12 @@
 //! The setting with which a room lets people who are no members page it, and what such a *caller* may read. [`super::calls`] has the pages.
 
-use std::collections::BTreeMap;
-
 use super::incidents::events::register_room;
-use super::schedule::room_schedule::add_names;
-use super::schedule::rosters::{self, Source};
+use super::schedule::room_schedule::{Schedule, schedule_for_list};
 use super::schedule::rotations::{check_set, notify_of_change};
 use crate::grammar::code::tokens;
 use crate::requests::rooms::membership;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{AccountId, Duty, Encoding, ErrCode, Name, Outcome, Principal, Room, Roster, Row, Storage};
+use crate::{AccountId, Encoding, ErrCode, Name, Outcome, Principal, Room, Row, Storage};
 
 /// One query looks at this many rooms for one that takes callers.
 const EXAMINED_ROOMS_MAX: usize = 128;
@@ -74,18 +71,11 @@ pub struct CallableRoom {
     /// The name of the room.
     pub name: Name,
     /// Its schedule.
-    pub roster: Roster,
-    /// Its last handoff.
-    pub duty: Duty,
-    /// The names of the available accounts.
-    pub names: BTreeMap<AccountId, Name>,
+    pub schedule: Schedule,
 }
 
 fn read_callable<S: Storage>(storage: &S, room: Room) -> Result<Box<CallableRoom>, S::Error> {
-    let roster = rosters::of_room(storage, room.id, Source::Announcement)?;
-    let mut names = BTreeMap::new();
-    add_names(storage, &mut names, roster.available.iter().copied())?;
-    Ok(Box::new(CallableRoom { name: room.name, roster, duty: storage.duty(room.id)?, names }))
+    Ok(Box::new(CallableRoom { schedule: schedule_for_list(storage, room.id)?, name: room.name }))
 }
 
 /// Reads a room for a caller. Refuses with `NOT_A_MEMBER` unless it takes callers.

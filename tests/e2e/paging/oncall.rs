@@ -9,6 +9,7 @@ mod failures;
 mod heartbeats;
 mod incidents;
 mod mentions;
+mod off_duty;
 mod refusals;
 mod rotations;
 mod steps;

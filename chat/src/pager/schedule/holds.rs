@@ -7,6 +7,7 @@ use std::fmt::{self, Write};
 
 use super::duty_records;
 use super::held::{Holding, HoursFor};
+use super::target_setting::targeted_by;
 use crate::limits::{
     INCIDENTS_MAX, MEMBER_MAINTENANCE_HOURS_MAX, MENTIONS_MAX, PAGING_DURATION_MILLIS_MAX, PLANNED_MAINTENANCE_MAX,
 };
@@ -173,6 +174,10 @@ impl Rule for Box<HoldRequest> {
             }
         };
         register_room(storage, room.id)?;
+        // The paging hours also decide this room's place among the targets of others.
+        for other in targeted_by(storage, room.id)? {
+            entry.announce_timer(other, 0);
+        }
         entry.effects.push(Effect::Event(entry.event(&room.name, EventKind::OnCall, &me.name, "")));
         let concerned = duty.on_call.or(room.owner).filter(|account| *account != me.id);
         entry.tell_of_change(storage, room.id, format!("{} {deed}.", me.name), concerned)?;

@@ -168,6 +168,7 @@ pub(crate) const ONCALL: Op = Op {
         "rotation",
         "then",
         "override",
+        "override_voided",
         "oncall",
         "skipped",
         "callers",

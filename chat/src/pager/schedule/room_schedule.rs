@@ -32,6 +32,12 @@ impl Schedule {
     pub(crate) fn has_rotation(&self) -> bool {
         self.paging.rotation.iter().any(|account| self.available.contains(account))
     }
+
+    /// Returns the absences of a person of the room's own schedule, or of a target.
+    pub fn absences_of(&self, account: AccountId) -> &[Absence] {
+        let of_targets = self.targets.list.iter().map(|target| &target.roster.absences);
+        [&self.absences].into_iter().chain(of_targets).find_map(|all| all.get(&account)).map_or(&[], Vec::as_slice)
+    }
 }
 
 pub(crate) fn schedule<S: Storage>(storage: &S, room: AccountId) -> Result<Schedule, S::Error> {
@@ -48,7 +54,7 @@ pub(crate) fn schedule_with<S: Storage>(
 }
 
 /// Reads a schedule for a list of its coming duties.
-pub(super) fn schedule_for_list<S: Storage>(storage: &S, room: AccountId) -> Result<Schedule, S::Error> {
+pub(crate) fn schedule_for_list<S: Storage>(storage: &S, room: AccountId) -> Result<Schedule, S::Error> {
     let roster = rosters::of_room(storage, room, Source::Announcement)?;
     complete(storage, room, storage.room_paging(room)?.unwrap_or_default(), roster, Source::Announcement)
 }

@@ -1,6 +1,7 @@
 //! What the state stores of a schedule: a room's settings, absences, what the room was last told, and the record of its duties.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use crate::{AccountId, LocalStart, Millis, PasswordFingerprint, TicketHash, TimeSpan, Weekdays};
 
@@ -186,6 +187,15 @@ pub struct Override {
     pub from: Millis,
     /// The first instant after the period.
     pub until: Millis,
-    /// The index of the log entry that added it, or 0 before [`crate::Feature::Schedules`]. It wins over the absences that are older.
+    /// The index of the log entry that added it, or 0 before [`crate::Feature::Schedules`].
     pub id: u64,
+}
+
+impl Override {
+    /// Returns the parts of the override that end after `now`, and do not count, because its person has added one of these `absences` later.
+    pub fn voided_by(self, absences: &[Absence], now: Millis) -> impl Iterator<Item = Range<Millis>> {
+        let later = absences.iter().filter(move |absence| absence.id >= self.id);
+        let parts = later.map(move |absence| absence.from.max(self.from)..absence.until.min(self.until));
+        parts.filter(move |part| part.start.max(now) < part.end)
+    }
 }

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use super::held::HoursFor;
 use super::room_schedule::{Schedule, schedule};
 use super::rosters::{self, Source};
 use super::target_setting::{Access, TargetSetting};
 use crate::grammar::code::tokens;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Encoding, Millis, Roster, Row, Storage};
+use crate::{AccountId, Encoding, Millis, PagingHours, Roster, Row, Storage};
 
 /// Whom a room pages after the first people of its own order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,6 +28,8 @@ pub struct Target {
     pub kind: TargetKind,
     /// The room's own schedule, without its targets. A person is a rotation of one. It is empty if the target cannot be used.
     pub roster: Roster,
+    /// The room's paging hours, if they hold everything. Outside them, its person is off duty.
+    pub hours: Option<PagingHours>,
 }
 
 /// What a [`Target`] is.
@@ -107,7 +110,10 @@ pub(super) fn read<S: Storage>(storage: &S, room: AccountId, source: Source) -> 
             None if exists(storage, id)? => (TargetKind::Person, rosters::of_person(storage, id)?),
             None => (TargetKind::Gone, Roster::default()),
         };
-        list.push(Target { id, kind, roster });
+        let is_room = matches!(kind, TargetKind::Room | TargetKind::Callable);
+        let hours =
+            if is_room && HoursFor::read(storage, id)? == HoursFor::All { storage.duty(id)?.hours } else { None };
+        list.push(Target { id, kind, roster, hours });
     }
     Ok(Targets { after: setting.after as usize, list })
 }
@@ -127,7 +133,7 @@ impl Schedule {
     /// Returns why targets are skipped, at the time `now` or later, in the order of the targets.
     pub fn skips(&self, now: Millis) -> Vec<Skip> {
         let mut skips = Vec::new();
-        for Target { id, kind, roster } in &self.targets.list {
+        for Target { id, kind, roster, .. } in &self.targets.list {
             let mut add = |person, cause| skips.push(Skip { target: *id, person, cause });
             let coming = roster.overrides.iter().filter(|one| one.until > now).map(|one| one.account);
             let mut people = BTreeSet::from_iter(roster.rotation.iter().copied().chain(coming));

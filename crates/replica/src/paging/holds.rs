@@ -3,6 +3,7 @@
 //! A hold that cannot be evaluated does not apply: hours in a zone that this replica does not know, and maintenance that seems to begin in
 //! the future because the clocks were set back.
 
+use std::cell::RefCell;
 use std::ops::Range;
 
 use chat::{Duty, Hold, HoldReason, HoursFor, Millis, PagingHours, Schedule};
@@ -19,6 +20,43 @@ const DAYS_AHEAD: i64 = 15;
 enum Edge {
     Start(Millis),
     End(Millis),
+}
+
+/// Paging hours for a walk through many times. Converting them to Unix time is slow, so it keeps a week of them.
+#[derive(Debug)]
+pub(super) struct HoursCache<'a> {
+    hours: &'a PagingHours,
+    /// That week, and the periods in and around it.
+    known: RefCell<(Range<Millis>, Vec<Range<Millis>>)>,
+}
+
+impl<'a> HoursCache<'a> {
+    pub fn new(hours: &'a PagingHours) -> Self {
+        Self { hours, known: RefCell::default() }
+    }
+
+    /// Returns whether the time `at` is outside the hours.
+    pub fn excludes(&self, at: Millis) -> bool {
+        self.with_periods(at, |periods| !periods.is_empty() && !periods.iter().any(|period| period.contains(&at)))
+    }
+
+    /// Returns the last start or end of the hours up to `at`, and the first one after it.
+    pub fn changes_around(&self, at: Millis) -> (Option<Millis>, Option<Millis>) {
+        self.with_periods(at, |periods| {
+            // A single period is one around the clock.
+            let edges = || periods.iter().filter(|_| periods.len() > 1).flat_map(|period| [period.start, period.end]);
+            (edges().rfind(|edge| *edge <= at), edges().find(|edge| *edge > at))
+        })
+    }
+
+    fn with_periods<T>(&self, at: Millis, read: impl FnOnce(&[Range<Millis>]) -> T) -> T {
+        let (week, periods) = &mut *self.known.borrow_mut();
+        if !week.contains(&at) {
+            *week = at..Millis(at.0.saturating_add(7 * DAY_MILLIS.cast_unsigned()));
+            *periods = paging_periods(self.hours, week, DAYS_AHEAD);
+        }
+        read(periods)
+    }
 }
 
 /// Returns the hold that applies at the time `at`.
@@ -120,7 +158,12 @@ mod tests {
             (NIGHTS, "2027-01-12T07:00Z", end("2027-01-12T08:00Z")),
             ("mon 13-14; mon 9-17[UTC]", "2027-01-04T10:00Z", end("2027-01-04T17:00Z")),
         ] {
-            assert_eq!(next_edge(&PagingHours::parse(hours).expect(hours), time(at)), edge, "{hours} at {at}");
+            let parsed = PagingHours::parse(hours).expect(hours);
+            assert_eq!(next_edge(&parsed, time(at)), edge, "{hours} at {at}");
+            let cache = HoursCache::new(&parsed);
+            let cached =
+                cache.changes_around(time(at)).1.map(if cache.excludes(time(at)) { Edge::Start } else { Edge::End });
+            assert_eq!(cached, edge, "{hours} at {at}");
         }
     }
 

@@ -1,5 +1,5 @@
 //! Works out who is on call in a room at a given time, from its rotation, its overrides and its people's absences. [`super::order`] adds
-//! the room's targets, which never change the first person.
+//! the room's targets.
 //!
 //! This depends on the time zone database, so the rules that apply log entries never call this module: the leader writes the account
 //! that it paged to the log.
@@ -10,35 +10,9 @@ use chat::{Absence, AccountId, Millis, Override, Roster, Schedule, Shifts};
 
 use super::handoffs::Handoffs;
 
-/// One list of periods passes over at most this many starts and ends of absences that do not change who is on call.
-pub(super) const IGNORED_EDGES_MAX: usize = 200;
 /// An override is compared with two rotations at so many of their handoffs.
 const COMPARED_TURNS_MAX: usize = 16;
 const SOON_MILLIS: u64 = 14 * 24 * 60 * 60 * 1_000;
-
-/// The time from one handoff, or start or end of an override, to the next. An absence begins or ends one if it changes who is on call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Period {
-    /// The account that is on call, if any.
-    pub account: Option<AccountId>,
-    /// The first instant of the period.
-    pub from: Millis,
-    /// The first instant after the period, if it ends.
-    pub until: Option<Millis>,
-}
-
-/// A time in which the whole on-call order stays the same.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Stretch {
-    /// The first account of the order, if any.
-    pub on_call: Option<AccountId>,
-    /// The second account of the order, if any.
-    pub backup: Option<AccountId>,
-    /// The first instant of the stretch.
-    pub from: Millis,
-    /// The first instant after the stretch, if it ends.
-    pub until: Option<Millis>,
-}
 
 /// A room's own on-call order over time.
 #[derive(Debug)]
@@ -80,35 +54,6 @@ impl<'a> Rotation<'a> {
         self.turns.position(at)
     }
 
-    /// Returns the stretch that includes the time `at`, and those after it. With shifts, they never end.
-    pub(super) fn stretches(&self, at: Millis) -> impl Iterator<Item = Stretch> {
-        let stretch = move |from, at| {
-            let mut order = self.in_order(at, None);
-            Stretch { on_call: order.next(), backup: order.next(), from, until: self.next_change(at) }
-        };
-        let first = stretch(self.last_change(at).unwrap_or(at), at);
-        std::iter::successors(Some(first), move |last| last.until.map(|from| stretch(from, from)))
-    }
-
-    /// Returns the period that includes the time `at`, and those after it. With shifts, they never end.
-    pub fn periods(&self, at: Millis) -> impl Iterator<Item = Period> {
-        let mut stretches = self.stretches(at).peekable();
-        let mut first_start = Some(self.start_of_period(at));
-        let mut ignored = 0;
-        std::iter::from_fn(move || {
-            let Stretch { on_call, from, mut until, .. } = stretches.next()?;
-            let shift_end = self.next_shift_change(at.max(from));
-            let continues = |next: &Stretch| next.on_call == on_call && Some(next.from) != shift_end;
-            while ignored < IGNORED_EDGES_MAX
-                && let Some(next) = stretches.next_if(continues)
-            {
-                ignored += 1;
-                until = next.until;
-            }
-            Some(Period { account: on_call, from: first_start.take().unwrap_or(from), until })
-        })
-    }
-
     /// Returns the accounts that are in the on-call order at some time in the two weeks from `at`.
     pub(super) fn on_duty_soon(&self, at: Millis) -> BTreeSet<AccountId> {
         let soon = self.overrides.iter().filter(|one| at < one.until && one.from.0 < at.0.saturating_add(SOON_MILLIS));
@@ -117,49 +62,67 @@ impl<'a> Rotation<'a> {
     }
 
     /// Returns the first account of the order.
-    pub fn on_call(&self, at: Millis) -> Option<AccountId> {
-        self.in_order(at, None).next()
+    pub(super) fn on_call(&self, at: Millis) -> Option<AccountId> {
+        self.in_order(at).next()
     }
 
-    /// Returns whether the account on call is so although it is absent, and not by a later override.
+    /// Returns whether an account is absent, and no later override puts it on call all the same.
     pub(super) fn is_absent(&self, account: AccountId, at: Millis) -> bool {
-        self.newest_absence(account, at).is_some_and(|absence| {
-            let is_theirs = |one: &&Override| one.account == account && (one.from..one.until).contains(&at);
-            self.overrides.iter().filter(is_theirs).all(|one| one.id <= absence)
-        })
+        self.is_absent_despite(account, at, || self.in_force(at))
     }
 
-    /// Returns the order, followed by `fallback` if it consists only of the overrides of people who have since become absent. It is lazy,
-    /// because a list of shifts needs only the first one or two of a hundred people, many times.
-    pub(super) fn in_order(&self, at: Millis, fallback: Option<AccountId>) -> impl Iterator<Item = AccountId> {
+    /// A whole order looks up the override that is `in_force` only once.
+    fn is_absent_despite(&self, account: AccountId, at: Millis, in_force: impl FnOnce() -> Option<AccountId>) -> bool {
+        self.absences_of(account).iter().any(|absence| absence.includes(at)) && in_force() != Some(account)
+    }
+
+    /// Returns whether the order consists only of the overrides of people who have since become absent.
+    pub(super) fn has_only_voided_overrides(&self, at: Millis) -> bool {
+        !self.turns.accounts.iter().any(|account| self.available.contains(account))
+            && self.on_call(at).is_some_and(|account| self.is_absent(account, at))
+    }
+
+    /// Returns the order, in which the absent come last. It is lazy, because a list of shifts needs only the first one or two of a hundred
+    /// people, many times.
+    pub(super) fn in_order(&self, at: Millis) -> impl Iterator<Item = AccountId> {
         let (earlier, coming) = self.turns.accounts.split_at(self.turn(at));
         let turns = coming.iter().chain(earlier).copied().filter(|account| self.available.contains(account));
-        let mut in_force = None;
+        // An absence makes no order empty, not even one that consists of an override.
         let mut absent_guests = Vec::new();
-        for one in self.overrides.iter().rev() {
-            if !(one.from..one.until).contains(&at) || !self.available.contains(&one.account) {
-                continue;
-            }
-            if self.newest_absence(one.account, at).is_none_or(|absence| absence < one.id) {
-                in_force = Some(one.account);
-                break;
-            }
-            // An absence makes no order empty, not even one that consists of an override.
+        for one in self.overrides_at(at).take_while(|one| self.is_voided(one, at)) {
             if !self.turns.accounts.contains(&one.account) && !absent_guests.contains(&one.account) {
                 absent_guests.push(one.account);
             }
         }
-        let fallback =
-            fallback.filter(|_| turns.clone().next().is_none() && in_force.is_none() && !absent_guests.is_empty());
         let usual = turns.chain(absent_guests);
+        let in_force = self.in_force(at);
         // The person whom an override replaces goes to the end.
         let stand_in = in_force.filter(|account| usual.clone().next() != Some(*account));
         let replaced = usize::from(stand_in.is_some());
         let others = usual.clone().skip(replaced).chain(usual.take(replaced));
         let order = stand_in.into_iter().chain(others.filter(move |account| stand_in != Some(*account)));
-        let is_absent =
-            move |account: &AccountId| in_force != Some(*account) && self.newest_absence(*account, at).is_some();
-        order.clone().filter(move |account| !is_absent(account)).chain(order.filter(is_absent)).chain(fallback)
+        let is_absent = move |account: &AccountId| self.is_absent_despite(*account, at, || in_force);
+        order.clone().filter(move |account| !is_absent(account)).chain(order.filter(is_absent))
+    }
+
+    /// Returns the account of the override that counts.
+    fn in_force(&self, at: Millis) -> Option<AccountId> {
+        self.overrides_at(at).find(|one| !self.is_voided(one, at)).map(|one| one.account)
+    }
+
+    /// Returns the overrides of available people that include the time `at`, the newest first.
+    fn overrides_at(&self, at: Millis) -> impl Iterator<Item = &Override> {
+        let applies =
+            move |one: &&Override| (one.from..one.until).contains(&at) && self.available.contains(&one.account);
+        self.overrides.iter().rev().filter(applies)
+    }
+
+    fn is_voided(&self, one: &Override, at: Millis) -> bool {
+        one.voided_by(self.absences_of(one.account), at).any(|part| part.contains(&at))
+    }
+
+    fn absences_of(&self, account: AccountId) -> &[Absence] {
+        self.absences.get(&account).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the first handoff after `at`, or the first start or end of an override or an absence.
@@ -174,30 +137,13 @@ impl<'a> Rotation<'a> {
     }
 
     /// Returns the first handoff after `at`, or the first start or end of an override.
-    fn next_shift_change(&self, at: Millis) -> Option<Millis> {
+    pub(super) fn next_shift_change(&self, at: Millis) -> Option<Millis> {
         let handoff = self.turns.next_handoff(at);
         self.override_changes().chain(handoff).filter(|time| *time > at).min()
     }
 
-    /// Returns the id of the account's newest absence that includes the time `at`.
-    fn newest_absence(&self, account: AccountId, at: Millis) -> Option<u64> {
-        self.absences.get(&account)?.iter().filter(|absence| absence.includes(at)).map(|absence| absence.id).max()
-    }
-
-    /// Returns when the period that includes `at` began, or `at` if nothing has changed until then.
-    fn start_of_period(&self, at: Millis) -> Millis {
-        let shift_change = self.last_shift_change(at);
-
-        let edges = self.absence_edges_until(at).iter().rev().take(IGNORED_EDGES_MAX).copied();
-        let mut edges = edges.take_while(|edge| Some(*edge) > shift_change);
-        edges
-            .find(|edge| self.on_call(Millis(edge.0.saturating_sub(1))) != self.on_call(*edge))
-            .or(shift_change)
-            .unwrap_or(at)
-    }
-
     /// Returns the last handoff, start of an override or end of an override up to `at`.
-    fn last_shift_change(&self, at: Millis) -> Option<Millis> {
+    pub(super) fn last_shift_change(&self, at: Millis) -> Option<Millis> {
         let handoff = self.turns.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at)));
         self.override_changes().chain(handoff).filter(|time| *time <= at).max()
     }
@@ -254,6 +200,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::paging::order::{Order, Period};
     use crate::time_zones::find_zone;
 
     fn time(typed: &str) -> Millis {
@@ -269,7 +216,7 @@ mod tests {
     }
 
     fn order(schedule: &Schedule, at: &str) -> Vec<u64> {
-        Rotation::new(schedule).in_order(time(at), None).map(|account| account.0).collect()
+        Rotation::new(schedule).in_order(time(at)).map(|account| account.0).collect()
     }
 
     fn add_override(schedule: &mut Schedule, account: u64, from: &str, until: &str) {
@@ -297,7 +244,7 @@ mod tests {
         add_absence(&mut daily, 2, "2027-01-01T12:00Z", "2027-01-04");
         let days = ["2027-01-01", "2027-01-01T12:00Z", "2027-01-02", "2027-01-03", "2027-01-05"];
         assert_eq!(days.map(|at| order(&daily, at)), [[1, 2, 3], [1, 3, 2], [3, 1, 2], [3, 1, 2], [2, 3, 1]]);
-        let first = Rotation::new(&daily).periods(time("2027-01-01T06:00Z")).next();
+        let first = Order::new(&daily).periods(time("2027-01-01T06:00Z")).next();
         assert_eq!(
             first,
             Some(Period { account: Some(AccountId(1)), from: time("2027-01-01"), until: Some(time("2027-01-02")) })
@@ -369,7 +316,8 @@ mod tests {
         assert_eq!(order(&weekly, "2027-02-10"), [1, 2, 3]);
         let rotation = Rotation::new(&weekly);
         assert_eq!(rotation.next_change(time("2027-02-03")), Some(time("2027-02-05")));
-        assert_eq!(rotation.start_of_period(time("2027-02-04")), time("2027-02-03"));
+        let period = Order::new(&weekly).periods(time("2027-02-04")).next();
+        assert_eq!(period.map(|period| period.from), Some(time("2027-02-03")));
     }
 
     #[test]
@@ -392,7 +340,7 @@ mod tests {
             let rotation = Rotation::new(&schedule);
             let next = rotation.next_change(Millis(at)).expect("a rotation with shifts never ends");
             let is_skipped_day = zone == "Pacific/Apia" && at / 1_000_000_000 == 1_325;
-            prop_assert!(is_skipped_day || rotation.in_order(Millis(at), None).eq(rotation.in_order(Millis(next.0 - 1), None)));
+            prop_assert!(is_skipped_day || rotation.in_order(Millis(at)).eq(rotation.in_order(Millis(next.0 - 1))));
         }
     }
 }

@@ -4,11 +4,11 @@ use std::ops::Range;
 
 use chat::limits::MENTIONS_MAX;
 use chat::{
-    AccountId, DueWork, Millis, Name, Override, Roster, Schedule, ScheduleNews, Text, comma_separated, notice_time,
+    Absence, AccountId, DueWork, Millis, Name, Override, Roster, Schedule, ScheduleNews, Text, comma_separated,
+    notice_time,
 };
 
 use crate::paging::order::Order;
-use crate::paging::rotation::Rotation;
 use crate::paging::skips;
 
 /// How far ahead a change without an end is compared, and the coming duties are listed: 90 days.
@@ -21,7 +21,7 @@ const NAMES_MAX: usize = 8;
 /// So many periods are searched for a person's next shift.
 const NEXT_SHIFTS_MAX: usize = 32;
 
-/// A period in which another account is on call than before.
+/// A period with the account that is on call after a change, and the one that was before it. They may be the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Cover {
     on_call: Option<AccountId>,
@@ -30,22 +30,21 @@ struct Cover {
     until: Option<Millis>,
 }
 
-/// Returns the periods within these `windows` in which the two schedules have different accounts on call, the earliest first.
-fn find_covers(before: &Rotation<'_>, after: &Rotation<'_>, mut windows: Vec<Range<Millis>>) -> Vec<Cover> {
+/// Returns who is on call by each of two schedules within these `windows`, the earliest period first.
+fn compare(before: &Order<'_>, after: &Order<'_>, mut windows: Vec<Range<Millis>>) -> Vec<Cover> {
     windows.sort_by_key(|window| window.start);
     let mut covers: Vec<Cover> = Vec::new();
     let mut at = Millis(0);
     for _ in 0..STEPS_MAX {
         let Some(window) = windows.iter().find(|window| window.end > at.max(window.start)) else { break };
         let from = at.max(window.start);
-        let [replaced, on_call] = [before, after].map(|rotation| rotation.on_call(from));
-        let until = [before, after].into_iter().filter_map(|rotation| rotation.next_change(from)).min();
+        let [replaced, on_call] = [before, after].map(|order| order.on_call(from));
+        let until = [before, after].into_iter().filter_map(|order| order.next_handoff(from)).min();
         match covers.last_mut() {
             Some(last) if (last.on_call, last.replaced, last.until) == (on_call, replaced, Some(from)) => {
                 last.until = until
             }
-            _ if on_call != replaced => covers.push(Cover { on_call, replaced, from, until }),
-            _ => {}
+            _ => covers.push(Cover { on_call, replaced, from, until }),
         }
         let Some(next) = until else { break };
         at = next;
@@ -88,8 +87,9 @@ pub(crate) fn find_news(schedule: &Schedule, announced: Option<&Roster>, now: Mi
     let (rotation, order) = (&whole.own, whole.at(now));
     let mut news = ScheduleNews { backup: order.get(1).copied(), ..ScheduleNews::default() };
     let Some(before) = announced else { return news };
-    let earlier = Rotation::of_roster(before);
-    let covers = find_covers(&earlier, rotation, changed_windows(before, schedule, now));
+    let earlier = Order::with_roster(schedule, before);
+    let compared = compare(&earlier, &whole, changed_windows(before, schedule, now));
+    let covers = Vec::from_iter(compared.iter().copied().filter(|cover| cover.on_call != cover.replaced));
     // Somebody else may have entered a person's absence.
     let absent = before
         .available
@@ -112,11 +112,20 @@ pub(crate) fn find_news(schedule: &Schedule, announced: Option<&Roster>, now: Mi
             ));
         }
         let is_outdated =
-            |one: &Override| before.overrides.contains(one) && rotation.turns.outdates(one, &earlier.turns, now);
+            |one: &Override| before.overrides.contains(one) && rotation.turns.outdates(one, &earlier.own.turns, now);
         lines.extend(describe_outdated(schedule, is_outdated));
     } else {
         lines.extend(describe_covers(schedule, &covers[covers.partition_point(|cover| cover.from <= now)..]));
     }
+    let successor = order.first().copied().filter(|account| schedule.duty.on_call != Some(*account));
+    // A handoff has its own warning.
+    let absent = find_absent(schedule, before, &compared).into_iter();
+    for (account, absence) in
+        absent.filter(|(account, one)| successor != Some(*account) || !one.includes(now)).take(COVERS_MAX)
+    {
+        lines.push(format!("Warning: {}.", describe_absence(schedule, account, &absence)));
+    }
+    lines.extend(describe_voided(schedule, before, now));
     ScheduleNews { text: Text::new(&lines.join("\u{2028}")).ok(), ..news }
 }
 
@@ -157,6 +166,47 @@ fn describe_outdated(schedule: &Schedule, is_outdated: impl Fn(&Override) -> boo
         .then(|| format!("Warning: the shifts have moved, so {} may be out of date.", list_some(outdated)))
 }
 
+/// Returns the absences during which a change has put their person on call, and the new ones during which their person stays on call.
+fn find_absent(schedule: &Schedule, before: &Roster, compared: &[Cover]) -> Vec<(AccountId, Absence)> {
+    let mut found = Vec::new();
+    for &Cover { on_call, replaced, from, until } in compared {
+        let Some(account) = on_call else { continue };
+        for &absence in schedule.absences_of(account) {
+            let is_new = schedule.absences.contains_key(&account) && !absences_in(before, account).contains(&absence);
+            let overlaps = from < absence.until && until.is_none_or(|until| absence.from < until);
+            if (on_call != replaced || is_new) && overlaps && !found.contains(&(account, absence)) {
+                found.push((account, absence));
+            }
+        }
+    }
+    found
+}
+
+/// Returns the warning, without a full stop, about an account that is on call during this absence.
+pub(crate) fn describe_absence(schedule: &Schedule, account: AccountId, absence: &Absence) -> String {
+    let [from, until] = [absence.from, absence.until].map(notice_time);
+    format!("{} is on call while absent from {from} until {until}", name_in(schedule, account))
+}
+
+fn absences_in(roster: &Roster, account: AccountId) -> &[Absence] {
+    roster.absences.get(&account).map_or(&[], Vec::as_slice)
+}
+
+/// Warns of the overrides that a new absence voids.
+fn describe_voided(schedule: &Schedule, before: &Roster, now: Millis) -> Option<String> {
+    let is_newly_voided = |one: &&Override| {
+        let is_new = |part| one.voided_by(absences_in(before, one.account), now).all(|known| known != part);
+        before.available.contains(&one.account) && one.voided_by(schedule.absences_of(one.account), now).any(is_new)
+    };
+    let voided =
+        Vec::from_iter(
+            schedule.paging.overrides.iter().filter(is_newly_voided).map(|one| {
+                format!("the override of {} from {}", name_in(schedule, one.account), notice_time(one.from))
+            }),
+        );
+    (!voided.is_empty()).then(|| format!("Warning: while it lasts, the absence voids {}.", list_some(voided)))
+}
+
 /// Describes the first of these periods in one sentence.
 fn describe_covers(schedule: &Schedule, covers: &[Cover]) -> Option<String> {
     let mut clauses = Vec::from_iter(covers.iter().take(COVERS_MAX).map(|Cover { on_call, replaced, from, until }| {
@@ -190,7 +240,7 @@ pub(crate) fn personalise(notice: &str, schedule: &Schedule, account: AccountId,
     }
     if !names_shift
         && let Some(next) =
-            Rotation::new(schedule).periods(now).take(NEXT_SHIFTS_MAX).find(|period| period.account == Some(account))
+            Order::new(schedule).periods(now).take(NEXT_SHIFTS_MAX).find(|period| period.account == Some(account))
     {
         lines.push(format!("Your next shift begins {}.", notice_time(next.from)));
     }
@@ -199,7 +249,7 @@ pub(crate) fn personalise(notice: &str, schedule: &Schedule, account: AccountId,
 
 #[cfg(test)]
 mod tests {
-    use chat::{Absence, LocalStart, Override, RoomPaging, Shifts};
+    use chat::{LocalStart, RoomPaging, Shifts, Target, TargetKind, Targets};
 
     use super::*;
 
@@ -264,6 +314,53 @@ mod tests {
             )
         );
         assert_eq!(absent(1), (vec![1], vec![]));
+    }
+
+    fn absence(id: u64) -> Absence {
+        Absence { id, from: time("2027-01-12"), until: time("2027-01-14") }
+    }
+
+    fn cover_by_dan(id: u64) -> Override {
+        Override { account: AccountId(4), from: time("2027-01-13"), until: time("2027-01-15"), id }
+    }
+
+    #[test]
+    fn a_cover_by_an_absent_person_is_warned_of() {
+        let (_, lines) = news_of(|schedule| {
+            schedule.absences = [(AccountId(4), vec![absence(8)])].into();
+            schedule.paging.overrides.push(cover_by_dan(9));
+        });
+        assert_eq!(
+            lines[1..],
+            ["Warning: dan is on call while absent from 2027-01-12 00:00 UTC until 2027-01-14 00:00 UTC."]
+        );
+    }
+
+    #[test]
+    fn an_absence_that_voids_an_override_is_warned_of() {
+        let (_, lines) = news_of(|schedule| {
+            schedule.absences = [(AccountId(4), vec![absence(9)])].into();
+            schedule.paging.overrides.push(cover_by_dan(8));
+        });
+        assert_eq!(
+            lines[1..],
+            ["Warning: while it lasts, the absence voids the override of dan from 2027-01-13 00:00 UTC."]
+        );
+    }
+
+    #[test]
+    fn if_all_are_absent_a_target_covers_or_else_the_room_is_warned() {
+        let roster = Roster { rotation: vec![AccountId(4)], available: [AccountId(4)].into(), ..Roster::default() };
+        let dan = Target { id: AccountId(4), kind: TargetKind::Person, roster, hours: None };
+        for (list, expected) in
+            [(vec![dan], "dan is on call from 2027-01-12"), (Vec::new(), "Warning: bob is on call while")]
+        {
+            let (_, lines) = news_of(|schedule| {
+                schedule.absences = [1, 2, 3].map(|account| (AccountId(account), vec![absence(9)])).into();
+                schedule.targets = Targets { after: 1, list };
+            });
+            assert!(lines.len() == 1 && lines[0].starts_with(expected), "{lines:?}");
+        }
     }
 
     #[test]

@@ -254,6 +254,9 @@ fn describe_schedule(
             DataLine::Override { name, from, until } => {
                 details.push(format!("  override: {name} from {} until {}", local(from), local(until)));
             }
+            DataLine::OverrideVoided { from, until } => {
+                details.push(format!("    voided by an absence from {} until {}", local(from), local(until)));
+            }
             DataLine::Maintenance { by, until } => {
                 details.push(format!("  maintenance by {by} until {}", local(until)))
             }

@@ -10,7 +10,7 @@ use super::{Cx, Pager, Tag, now};
 use crate::paging::finding::Finding;
 use crate::paging::holds::{hold_at, next_change};
 use crate::paging::order::Order;
-use crate::paging::schedule_changes::{find_news, personalise, warn_of_skips};
+use crate::paging::schedule_changes::{describe_absence, find_news, personalise, warn_of_skips};
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, TaskReply};
 use crate::time_zones::{find_zone, signed};
@@ -72,7 +72,9 @@ impl Pager {
         if let Some((rooms, _)) = reply.answer::<reads::ReadReadiness>() {
             let of_room = Verdict::of(cx, &rooms[0]).for_handoff(handoff.account).cloned();
             let finding = of_room.or_else(|| cluster_findings(cx, cx.now.at).into_iter().find(Finding::is_problem));
-            handoff.warning = finding.and_then(|finding| Text::new(&finding.to_string()).ok());
+            let warnings = handoff.warning.iter().map(ToString::to_string).chain(finding.map(|one| one.to_string()));
+            // The rule frames the whole text as one warning.
+            handoff.warning = Text::new(&Vec::from_iter(warnings).join(".\u{2028}Warning: ")).ok();
         }
         self.journal.push(LeaderEntry { room, record: LeaderRecord::Handoff(handoff) }, true);
     }
@@ -173,13 +175,13 @@ fn review(
     let has_news = duty.announced.version != duty.handoff_version || duty.announced.backup != order.get(1).copied();
     let is_handoff = account != duty.on_call || lacks_first_entry;
     if is_handoff || has_news {
-        let successor = whole.own.periods(at).take(PERIODS_MAX).find(|period| period.account != account);
+        let successor = whole.periods(at).take(PERIODS_MAX).find(|period| period.account != account);
         records.push(LeaderRecord::Handoff(Handoff {
             version: duty.handoff_version,
             account,
             ways: ways(),
             until: successor.and_then(|period| in_utc(period.from)),
-            warning: None,
+            warning: account.and_then(|account| warn_if_absent(schedule, account, at)),
             news: Some(news(at)),
         }));
     }
@@ -188,6 +190,11 @@ fn review(
     // The entry that ends a hold restarts the held incidents, so they wait for it.
     let reasons = hold.iter().chain(&duty.hold).map(|hold| hold.reason).chain(due.map(|_| HoldReason::Maintenance));
     Review { records, held_by: reasons.min_by_key(|reason| *reason == HoldReason::Hours), next }
+}
+
+fn warn_if_absent(schedule: &Schedule, account: AccountId, at: Millis) -> Option<Text> {
+    let absence = schedule.absences_of(account).iter().find(|absence| absence.includes(at))?;
+    Text::new(&describe_absence(schedule, account, absence)).ok()
 }
 
 fn in_utc(time: Millis) -> Option<LocalStart> {

@@ -4,7 +4,7 @@ use chat::limits::CALLABLE_ROOMS_MAX;
 use chat::{AccountId, CallableRoom, DataLine, Millis, Name, OkLine, reads};
 
 use super::context::{HandlerContext, HandlerResult};
-use crate::paging::rotation::Rotation;
+use crate::paging::order::Order;
 
 /// Handles `oncall|#room` from somebody who is no member.
 pub async fn person_on_call(ctx: HandlerContext, room: Name, now: Millis) -> HandlerResult {
@@ -31,7 +31,7 @@ pub async fn callable_rooms(ctx: HandlerContext, now: Millis) -> HandlerResult {
     Ok(ctx.done(OkLine::Callable { count: count as u64 }))
 }
 
-fn on_call(room: &CallableRoom, now: Millis) -> Option<&str> {
-    let account = Rotation::of_roster(&room.roster).on_call(room.duty.time_at(now))?;
-    room.names.get(&account).map(Name::as_str)
+fn on_call(CallableRoom { schedule, .. }: &CallableRoom, now: Millis) -> Option<&str> {
+    let account = Order::new(schedule).on_call(schedule.duty.time_at(now))?;
+    schedule.names.get(&account).map(Name::as_str)
 }

@@ -10,7 +10,7 @@ use chat::{
 
 use super::context::{HandlerContext, HandlerResult};
 use super::operations::unexpected_answer;
-use crate::paging::rotation::Rotation;
+use crate::paging::order::Order;
 
 /// Handles `mentions|id`: lists the `@` names in a message that may not have reached whom its writer meant.
 pub async fn check(ctx: HandlerContext, account: AccountId, id: MessageId) -> HandlerResult {
@@ -63,7 +63,7 @@ impl HandlerContext {
         let mut found = Vec::new();
         for (name, room) in rooms {
             let Some(schedule) = self.read_local(reads::ReadScheduleById { room }).await? else { continue };
-            let account = Rotation::new(&schedule).on_call(schedule.duty.time_at(now));
+            let account = Order::new(&schedule).on_call(schedule.duty.time_at(now));
             found.extend(account.map(|account| OnCallMention { name, room, account }));
         }
         Ok(found.into())

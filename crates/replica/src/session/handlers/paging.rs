@@ -10,8 +10,7 @@ use chat::{
 use super::callers;
 use super::context::{HandlerContext, HandlerResult};
 use crate::paging::holds;
-use crate::paging::order::Order;
-use crate::paging::rotation::{Period, Rotation};
+use crate::paging::order::{Order, Period};
 use crate::paging::schedule_changes::{HORIZON_MILLIS, name_in};
 use crate::session::messages::SessionOp;
 
@@ -51,6 +50,9 @@ fn oncall_lines(details: &OnCallDetails, at: Millis) -> (BytesMut, Option<Millis
     }
     for one in schedule.paging.overrides.iter().filter(|one| one.until > at) {
         DataLine::Override { name: name(one.account), from: one.from, until: one.until }.write(&mut lines);
+        for part in one.voided_by(schedule.absences_of(one.account), at) {
+            DataLine::OverrideVoided { from: part.start, until: part.end }.write(&mut lines);
+        }
     }
     let order = Order::new(schedule);
     for account in order.at(at) {
@@ -106,11 +108,11 @@ pub async fn calendar(ctx: HandlerContext, account: AccountId, room: Name) -> Ha
 
 /// Returns the `shift` lines and their number.
 pub(super) fn calendar_lines(schedule: &Schedule, now: Millis) -> (BytesMut, u64) {
-    let rotation = Rotation::new(schedule);
+    let order = Order::new(schedule);
     let mut lines = BytesMut::new();
     let mut count = 0;
     let begins_in_time = |period: &Period| period.from.0.saturating_sub(now.0) <= HORIZON_MILLIS;
-    for period in rotation.periods(now).take(SHIFTS_MAX).take_while(begins_in_time) {
+    for period in order.periods(now).take(SHIFTS_MAX).take_while(begins_in_time) {
         write_shift(schedule, period, &mut lines);
         count += 1;
     }

@@ -17,8 +17,7 @@ use super::context::{HandlerContext, HandlerResult};
 use super::integrations::hash;
 use super::operations::{unexpected_answer, written};
 use crate::paging::holds;
-use crate::paging::order::Order;
-use crate::paging::rotation::Stretch;
+use crate::paging::order::{Order, Stretch};
 use crate::paging::schedule_changes::{HORIZON_MILLIS, STEPS_MAX, name_in};
 use crate::session::messages::SessionOp;
 
@@ -194,14 +193,18 @@ async fn preview(ctx: HandlerContext, me: Principal, name: Option<Name>, period:
 /// Returns a line for each of the account's times on call during an absence, with who would take it, and their number.
 fn cover_lines(schedule: &Schedule, room: &Name, account: AccountId, absence: Absence) -> (BytesMut, u64) {
     let mut absent = schedule.clone();
-    absent.absences.entry(account).or_default().push(absence);
+    let of_targets = absent.targets.list.iter_mut().map(|target| &mut target.roster.absences);
+    for absences in of_targets.chain([&mut absent.absences]) {
+        absences.entry(account).or_default().push(absence);
+    }
     let [before, absent] = [schedule, &absent].map(Order::new);
-    let stretches = before.stretches(absence.from).take(STEPS_MAX).take_while(|stretch| stretch.from < absence.until);
-    let covers = Vec::from_iter(stretches.filter(|stretch| stretch.on_call == Some(account)).map(|stretch| {
-        let from = stretch.from.max(absence.from);
-        let until = stretch.until.map_or(absence.until, |until| until.min(absence.until));
-        (absent.own.on_call(from).unwrap_or(account), from..until)
-    }));
+    let end_of =
+        |at| before.next_handoff(at).into_iter().chain(absent.next_handoff(at)).fold(absence.until, Millis::min);
+    let parts =
+        std::iter::successors(Some(absence.from..end_of(absence.from)), |last| Some(last.end..end_of(last.end)));
+    let parts = parts.take(STEPS_MAX).take_while(|part| !part.is_empty());
+    let own = parts.filter(|part| before.on_call(part.start) == Some(account));
+    let covers = Vec::from_iter(own.map(|part| (absent.on_call(part.start).unwrap_or(account), part)));
     let mut lines = BytesMut::new();
     let mut count = 0;
     for run in

@@ -5,6 +5,7 @@ use chat::{AccountId, DataLine, Millis, OkLine, Schedule, ShiftsRequest, reads};
 
 use super::context::{HandlerContext, HandlerResult};
 use super::paging::{write_rotation, write_shift};
+use crate::paging::order::Order;
 use crate::paging::rotation::Rotation;
 use crate::paging::schedule_changes::name_in;
 
@@ -30,15 +31,15 @@ pub async fn shifts(ctx: HandlerContext, account: AccountId, request: Box<Shifts
 
 /// Returns the lines of the reply, and the number of shifts in them.
 fn shift_lines(schedule: &Schedule, members: &[AccountId], now: Millis, wanted: usize) -> (BytesMut, u64) {
-    let rotation = Rotation::new(schedule);
+    let order = Order::new(schedule);
     let mut lines = BytesMut::new();
     write_rotation(schedule, &mut lines);
     let mut turns = schedule.paging.rotation.clone();
-    turns.rotate_left(rotation.turn(now));
+    turns.rotate_left(order.own.turn(now));
     turns.retain(|account| members.contains(account));
     DataLine::Turns { names: turns.iter().map(|account| name_in(schedule, *account)).collect() }.write(&mut lines);
     let mut count = 0;
-    for period in rotation.periods(now).take(wanted) {
+    for period in order.periods(now).take(wanted) {
         write_shift(schedule, period, &mut lines);
         count += 1;
     }

@@ -144,7 +144,8 @@ impl Model {
 
     /// Returns the orders that a leader can have found at one of these times, for a handoff that names the entry `since`.
     ///
-    /// The removal of an override that has ended outdates no handoff, so the leader can still have gone by that override.
+    /// Neither the removal of an override that has ended nor a change of a target's hours outdates a handoff, so the leader can still have
+    /// gone by the earlier ones.
     pub fn orders_decided_on(&self, room: u64, since: u64, times: &RangeInclusive<u64>) -> BTreeSet<Vec<u64>> {
         let mut roster = self.paging.roster(room).clone();
         for (at, one) in self.paging.roster_at(room, since).overrides.iter().enumerate() {
@@ -153,9 +154,11 @@ impl Model {
             }
         }
         let members = self.rooms.available_throughout(room, NEVER - 1, NEVER);
-        let mut orders = roster.orders(times, &members, None);
-        roster.targets.clone_from(&self.paging.roster_at(room, since).targets);
-        orders.extend(roster.orders(times, &members, None));
+        let mut orders = BTreeSet::new();
+        for at in self.paging.roster_changes(room).filter(|at| *at > since).chain([since]) {
+            roster.targets.clone_from(&self.paging.roster_at(room, at).targets);
+            orders.extend(roster.orders(times, &members, None));
+        }
         orders
     }
 

@@ -317,7 +317,7 @@ impl Incidents {
     }
 
     /// Returns the ids of the entries that changed a room's settings.
-    fn roster_changes(&self, room: u64) -> impl Iterator<Item = u64> {
+    pub(super) fn roster_changes(&self, room: u64) -> impl Iterator<Item = u64> {
         self.rosters.get(&room).into_iter().flatten().map(|(since, _)| *since)
     }
 

@@ -1,9 +1,10 @@
 //! A room's rotation, overrides and absences, and the on-call order that results from them.
 
 use std::collections::BTreeSet;
+use std::iter::successors;
 use std::ops::RangeInclusive;
 
-use super::calendar::{DAY, HOUR, Zone, is_weekend, parse_local};
+use super::calendar::{DAY, HOUR, Zone, is_weekend, minutes_after, parse_local};
 use super::targets::{TargetRoster, TargetSetting};
 
 /// The default of `escalate`, in milliseconds.
@@ -117,7 +118,44 @@ impl Roster {
     /// Returns the on-call order at a time.
     pub fn order_at(&self, time: u64, members: &[u64]) -> Vec<u64> {
         let people = Vec::from_iter(self.targets.iter().map(|target| target.person_at(time)));
-        self.with_targets(&self.own_order_at(time, members, None), &people, members)
+        self.with_targets(&self.counted_order_at(time, members, None), &people, members)
+    }
+
+    /// Returns the order without the targets, and how many at its head are present. Only the first can be so by an override.
+    fn counted_order_at(&self, time: u64, members: &[u64], all: Option<u64>) -> (Vec<u64>, usize) {
+        let order = self.own_order_at(time, members, all);
+        let is_present = |(at, account): &(usize, &u64)| match at {
+            0 => !self.is_absent(**account, time),
+            _ => newest_at(&self.absences, **account, time).is_none(),
+        };
+        let present = order.iter().enumerate().take_while(is_present).count();
+        (order, present)
+    }
+
+    /// Returns whether the first account of the order has an absence that is newer than its overrides.
+    pub fn is_absent(&self, first: u64, time: u64) -> bool {
+        newest_at(&self.absences, first, time) > newest_at(&self.overrides, first, time)
+    }
+
+    /// Returns the last handoff, edge of an override or one of the `other` changes up to a time, and the next one.
+    pub fn changes_around(&self, other: &[u64], time: u64) -> (Option<u64>, Option<u64>) {
+        let changes = |shifts_ahead| {
+            let handoff = self.shifts.as_ref().map(|shifts| shifts.start_of(shifts.number_at(time) + shifts_ahead));
+            self.overrides.iter().flat_map(|one| [one.from, one.until]).chain(handoff).chain(other.iter().copied())
+        };
+        (changes(0).filter(|change| *change <= time).max(), changes(1).filter(|change| *change > time).min())
+    }
+
+    /// Returns the times at which a target changes while somebody is absent, and so can change who is on call.
+    pub fn target_edges(&self) -> Vec<u64> {
+        let mut edges = Vec::new();
+        for (absence, target) in
+            self.absences.iter().flat_map(|one| self.targets.iter().map(move |target| (one, target)))
+        {
+            let changes = successors(target.next_change(absence.from), |time| target.next_change(*time));
+            edges.extend(changes.take_while(|time| *time < absence.until));
+        }
+        edges
     }
 
     /// Returns the order without the targets. `all` follows if it has nothing but the overrides of absent people.
@@ -159,19 +197,26 @@ impl Roster {
     pub fn orders(&self, times: &RangeInclusive<u64>, members: &[u64], all: Option<u64>) -> BTreeSet<Vec<u64>> {
         let mut choices = vec![Vec::new()];
         for target in &self.targets {
-            let people = BTreeSet::from_iter(target.roster.moments(times).map(|time| target.person_at(time)));
+            let is_edge = |time: &u64| {
+                target.hours.as_ref().is_some_and(|hours| hours.contains(*time) != hours.contains(time - 1))
+            };
+            let edges = minutes_after(*times.start()).take_while(|time| times.contains(time)).filter(is_edge);
+            let moments = target.roster.moments(edges.collect(), times);
+            let people = BTreeSet::from_iter(moments.map(|time| target.person_at(time)));
             let extend =
                 |chosen: &Vec<_>| Vec::from_iter(people.iter().map(|person| [&chosen[..], &[*person]].concat()));
             choices = choices.iter().flat_map(extend).collect();
         }
-        let own = BTreeSet::from_iter(self.moments(times).map(|time| self.own_order_at(time, members, all)));
+        let own =
+            BTreeSet::from_iter(self.moments(Vec::new(), times).map(|time| self.counted_order_at(time, members, all)));
         own.iter().flat_map(|own| choices.iter().map(|people| self.with_targets(own, people, members))).collect()
     }
 
-    /// Returns a moment for each order that the room itself has at these times.
-    fn moments(&self, times: &RangeInclusive<u64>) -> impl Iterator<Item = u64> {
+    /// Returns a moment for each order that the room itself has at these times, before and after each of the `other` changes.
+    fn moments(&self, other: Vec<u64>, times: &RangeInclusive<u64>) -> impl Iterator<Item = u64> {
         let edges = self.overrides.iter().chain(&self.absences).flat_map(|one| [one.from, one.until]);
-        let mut moments: Vec<u64> = edges.chain([*times.start()]).filter(|time| times.contains(time)).collect();
+        let mut moments: Vec<u64> =
+            edges.chain(other).chain([*times.start()]).filter(|time| times.contains(time)).collect();
         if let Some(shifts) = &self.shifts {
             // After each of these moments, the order repeats once every name has had its shift.
             for moment in moments.clone() {
@@ -181,6 +226,11 @@ impl Roster {
         }
         moments.into_iter().filter(|time| times.contains(time))
     }
+}
+
+/// Returns the id of the account's newest period that includes a time.
+fn newest_at(periods: &[Period], account: u64, time: u64) -> Option<u64> {
+    periods.iter().filter(|one| one.account == account && (one.from..one.until).contains(&time)).map(|one| one.id).max()
 }
 
 /// Parses a duration such as `90s`, in milliseconds.

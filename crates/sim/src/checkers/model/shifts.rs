@@ -9,15 +9,6 @@ fn or_dash(time: Option<u64>) -> String {
     time.map_or("-".to_owned(), format_time)
 }
 
-/// Returns the last handoff, edge of an override or one of the `other` changes up to a time, and the next one.
-fn changes_around(roster: &Roster, other: &[u64], time: u64) -> (Option<u64>, Option<u64>) {
-    let changes = |shifts_ahead| {
-        let handoff = roster.shifts.as_ref().map(|shifts| shifts.start_of(shifts.number_at(time) + shifts_ahead));
-        roster.overrides.iter().flat_map(|one| [one.from, one.until]).chain(handoff).chain(other.iter().copied())
-    };
-    (changes(0).filter(|change| *change <= time).max(), changes(1).filter(|change| *change > time).min())
-}
-
 impl Model {
     fn join_names(&self, accounts: &[u64]) -> String {
         Vec::from_iter(accounts.iter().map(|account| self.name_of(*account))).join(",")
@@ -51,11 +42,11 @@ impl Model {
         turns.retain(|account| self.rooms.was_member_between(room, *account, now, now + 1));
         let mut lines = vec![self.rotation_line(&roster), format!("turns|{}", self.join_names(&turns))];
         let available = self.rooms.available_throughout(room, now, now + 1);
-        let mut edges = roster.absence_edges(&available);
+        let mut edges = [roster.absence_edges(&available), roster.target_edges()].concat();
         edges
             .retain(|edge| roster.order_at(edge - 1, &available).first() != roster.order_at(*edge, &available).first());
         for _ in 0..args.first().map_or(10, |count| number(count)) {
-            let (from, until) = changes_around(&roster, &edges, time);
+            let (from, until) = roster.changes_around(&edges, time);
             let on_call = roster.order_at(time, &available).first().map_or("", |account| self.name_of(*account));
             lines.push(format!("shift|{on_call}|{}|{}", format_time(from.unwrap_or(time)), or_dash(until)));
             let Some(until) = until else { break };
@@ -70,6 +61,7 @@ impl Model {
         let roster = self.paging.roster_at(room, now);
         let mut lines = vec![self.rotation_line(roster)];
         lines.extend(roster.then.iter().map(|then| format!("then|{}|*", then.after)));
+        let available = self.rooms.available_throughout(room, now, now + 1);
         for one in roster.overrides.iter().filter(|one| one.until > time) {
             lines.push(format!(
                 "override|{}|{}|{}",
@@ -77,8 +69,15 @@ impl Model {
                 format_time(one.from),
                 format_time(one.until)
             ));
+            for absence in
+                roster.absences.iter().filter(|absence| absence.account == one.account && absence.id > one.id)
+            {
+                let (from, until) = (absence.from.max(one.from), absence.until.min(one.until));
+                if from.max(time) < until && available.contains(&one.account) {
+                    lines.push(format!("override_voided|{}|{}", format_time(from), format_time(until)));
+                }
+            }
         }
-        let available = self.rooms.available_throughout(room, now, now + 1);
         for account in roster.order_at(time, &available) {
             lines.push(format!(
                 "oncall|{}|{}",
@@ -111,8 +110,8 @@ impl Model {
             ));
         }
         let targets = roster.targets.iter().filter(|one| one.available.iter().any(|person| available.contains(person)));
-        let rosters = targets.map(|target| (&target.roster, &target.available)).chain([(roster, &available)]);
-        let changes = rosters.filter_map(|(one, people)| changes_around(one, &one.absence_edges(people), time).1);
+        let (_, own_change) = roster.changes_around(&roster.absence_edges(&available), time);
+        let changes = targets.filter_map(|target| target.next_change(time)).chain(own_change);
         lines.push(format!("ok|oncall|{name}|{}", or_dash(changes.min())));
         Ok(lines)
     }

@@ -1,9 +1,10 @@
 //! The setting `then`, and the reviews of a room that follow from changes of its targets.
 
+use super::calendar::Hours;
 use super::roster::{DEFAULT_ROSTER, Roster};
 use super::{Applying, Expected, Model, OrRefused, number};
 
-/// The person for whom a target stands, and whether they are absent.
+/// The person for whom a target stands, and whether they are off duty.
 pub type Person = Option<(u64, bool)>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,30 +20,35 @@ pub struct TargetRoster {
     pub roster: Roster,
     /// Those of its accounts that can be on call there.
     pub available: Vec<u64>,
+    /// The room's paging hours, if they hold everything.
+    pub hours: Option<Hours>,
 }
 
 impl TargetRoster {
     pub fn person_at(&self, time: u64) -> Person {
         let account = *self.roster.own_order_at(time, &self.available, None).first()?;
-        let [absence, one] = [&self.roster.absences, &self.roster.overrides].map(|periods| {
-            let current = periods.iter().filter(|one| one.account == account && (one.from..one.until).contains(&time));
-            current.map(|one| one.id).max()
-        });
-        Some((account, absence > one))
+        let is_held = self.hours.as_ref().is_some_and(|hours| !hours.contains(time));
+        Some((account, is_held || self.roster.is_absent(account, time)))
+    }
+
+    /// Returns the first time after `time` at which its person, or their duty, can change.
+    pub fn next_change(&self, time: u64) -> Option<u64> {
+        let (_, next) = self.roster.changes_around(&self.roster.absence_edges(&self.available), time);
+        next.into_iter().chain(self.hours.as_ref().map(|hours| hours.next_change(time))).min()
     }
 }
 
 impl Roster {
-    /// Inserts the people of the targets into the room's own order. `@all` is no member, and stays last.
-    pub fn with_targets(&self, own: &[u64], people: &[Person], members: &[u64]) -> Vec<u64> {
-        let Some(then) = self.then.as_ref().filter(|_| !own.is_empty()) else { return own.to_vec() };
+    /// Inserts the people of the targets into the room's own order, of which `present` are not absent. `@all` is no member, and stays last.
+    pub fn with_targets(&self, (own, present): &(Vec<u64>, usize), people: &[Person], members: &[u64]) -> Vec<u64> {
+        let Some(then) = self.then.as_ref().filter(|_| !own.is_empty()) else { return own.clone() };
         let rank = |(at, account): (usize, &u64)| match members.contains(account) {
-            true => (if at < then.after { 0 } else { 2 }, *account),
+            true => (if at < then.after.min(*present) { 0 } else { 2 }, *account),
             false => (4, *account),
         };
         let mut ranked = Vec::from_iter(own.iter().enumerate().map(rank));
         let people = people.iter().flatten().filter(|(account, _)| members.contains(account));
-        ranked.extend(people.map(|(account, is_absent)| (if *is_absent { 3 } else { 1 }, *account)));
+        ranked.extend(people.map(|(account, is_off_duty)| (if *is_off_duty { 3 } else { 1 }, *account)));
         ranked.sort_by_key(|(rank, _)| *rank);
         let mut order = Vec::new();
         for (_, account) in ranked {
@@ -159,11 +165,13 @@ impl Model {
         let absences = self.paging.absences.clone();
         if !self.rooms.is_room(id) {
             let roster = Roster { rotation: vec![id], absences, ..DEFAULT_ROSTER.clone() };
-            return Some(TargetRoster { roster, available: vec![id] });
+            return Some(TargetRoster { roster, available: vec![id], hours: None });
         }
         let roster = Roster { absences, then: None, targets: Vec::new(), ..self.paging.roster(id).clone() };
         let mut available = self.rooms.available_throughout(id, entry.id, entry.id + 1);
         available.retain(|account| roster.accounts().any(|scheduled| scheduled == *account));
-        self.may_use(entry, room, author, id).then_some(TargetRoster { roster, available })
+        let duty = self.duty(id);
+        let hours = duty.hours.filter(|_| !duty.holds_only_warnings);
+        self.may_use(entry, room, author, id).then_some(TargetRoster { roster, available, hours })
     }
 }

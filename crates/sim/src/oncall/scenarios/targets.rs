@@ -37,6 +37,24 @@ fn the_backup_follows_an_override_in_a_target_and_its_end() {
 }
 
 #[test]
+fn a_target_is_on_call_while_the_rotation_is_absent_and_its_room_is_within_its_hours() {
+    let mut world = start_with_targets(5);
+    for name in ["bob", "anna"] {
+        world.log_terminal_in(0, world.follower(), name);
+        world.request("absence||1h");
+    }
+    world.await_notice("carol is now on call", MINUTE);
+    // These hours begin 20 seconds into the world.
+    world.request("set|#dev|hours|mon-fri 03:47-17:00[Europe/Berlin]");
+    world.await_notice("dave is now on call", LATENESS_MAX);
+    world.request("shifts|#ops");
+    world.take_first_step();
+    assert_eq!(world.paged_names(), ["dave"]);
+    world.replace_leader();
+    world.await_condition(MINUTE, |world| world.notices_with("taking over from dave").len() == 1);
+}
+
+#[test]
 fn the_room_and_its_verdict_say_that_a_target_is_skipped() {
     let mut world = start_with_targets(3);
     world.log_terminal_in(0, world.follower(), "carol");

@@ -19,9 +19,12 @@ function makeRow(talk, acts, room, entry) {
     return el('p', {}, el('b', {}, named(period.name)), `${role} `, el('small', {}, describePeriod(period, Date.now())));
   });
   const warning = isOutdated ? el('small', { className: 'warning' }, 'Out of date: the rotation has changed') : '';
+  const voided = periods
+    .filter(({ isVoided }) => isVoided)
+    .map(({ name }) => el('small', { className: 'warning' }, `Voided while ${named(name)} is absent`));
   const mayRemove = kind !== 'absence' || periods[0].name === talk.me || talk.profile.isAdmin;
   return row(
-    el('div', { className: 'schedule-entry' }, ...lines, warning),
+    el('div', { className: 'schedule-entry' }, ...lines, warning, ...voided),
     author && `${kind === 'swap' ? 'Swapped' : 'Entered'} by ${named(author)}`,
     mayRemove ? removeButton(`Remove ${describeEntry(entry, Date.now())}`, async () => acts.fail(await remove(talk, room, entry))) : '',
   );

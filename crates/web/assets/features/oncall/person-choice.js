@@ -10,11 +10,22 @@ import { describePeriod, named } from './wording.js';
 
 /** @typedef {import('../phones/reach.js').Reach} Reach */
 
+/** One request for absences takes at most this many names. */
+const LOOKED_UP_MAX = 100;
+
 /** Fetches a room's members, their absences, and how those in its schedule can be reached. @param {Talk} talk @param {string} room */
 export async function fetchCandidates(talk, room) {
   const [members, reach, outlook] = await Promise.all([fetchMembers(talk, room), fetchReach(talk, room), fetchOutlook(talk, room)]);
   const suspended = members.members.filter((name) => talk.people.get(name).isSuspended);
-  return { ...members, suspended, reach, absences: outlook?.absences ?? [] };
+  return { ...members, suspended, reach, absences: [...(outlook?.absences ?? []), ...(await fetchPresentAbsences(talk, members.members))] };
+}
+
+/** The schedule has only the absences of its own people, and any member can cover. @param {Talk} talk @param {string[]} names @returns {Promise<Absence[]>} */
+async function fetchPresentAbsences({ absences }, names) {
+  const asked = names.slice(0, LOOKED_UP_MAX);
+  await absences.lookUp(asked);
+  const all = asked.map((name) => ({ id: absences.idOf(name), name, from: Date.now(), until: absences.endOf(name) }));
+  return all.filter(({ until }) => until);
 }
 
 /** The server tells only the phones of people in the schedule. @param {Reach | undefined} reach @param {string} name */

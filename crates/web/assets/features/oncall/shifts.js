@@ -105,7 +105,7 @@ export async function fetchEntries(talk, room, unsaved = []) {
   const entries = [];
   for (const [, id, kind, name, from, until, author, replaced, state] of data) {
     if (entries.at(-1)?.id !== id) entries.push({ id, kind, author, isOutdated: state === 'outdated', periods: [] });
-    entries.at(-1)?.periods.push({ ...parseShift(['', name, from, until]), replaced });
+    entries.at(-1)?.periods.push({ ...parseShift(['', name, from, until]), replaced, isVoided: state === 'voided' });
   }
   return code ? undefined : entries.sort((a, b) => a.periods[0].from - b.periods[0].from);
 }
@@ -161,7 +161,7 @@ export function currentDuty(schedule, now) {
   const name = shifts[0]?.name ?? '';
   const next = shifts.find((shift) => shift.name !== name);
   const { names, order, orderUntil = Infinity, overrides } = schedule;
-  // The targets of an escalation are in the order, but never take a shift.
+  // The targets of an escalation are in the order, but take a shift only during an absence.
   const isAlone = order.filter((one) => names.includes(one.name)).length < 2 && !overrides.length;
   // A saved copy can be older than the shift, or than the handoff in a room that gives the backup.
   const isOrderCurrent = order[0]?.name === name && !hasEnded(schedule, { until: orderUntil }, now);

@@ -18,8 +18,13 @@ pub(super) fn entry_lines(ScheduleEntries { schedule, origins }: &ScheduleEntrie
         let Some(origin) = origins.get(&id) else { continue };
         let former = Turns::new(&origin.rotation, origin.shifts.as_ref());
         let kind = if halves.len() > 1 { "swap" } else { "override" };
-        let state = if halves.iter().any(|one| present.outdates(one, &former, now)) { "outdated" } else { "current" };
-        for &Override { account, from, until, .. } in halves {
+        let is_outdated = halves.iter().any(|one| present.outdates(one, &former, now));
+        for &half @ Override { account, from, until, .. } in halves {
+            let state = match half.voided_by(schedule.absences_of(account), now).next() {
+                _ if is_outdated => "outdated",
+                Some(_) => "voided",
+                None => "current",
+            };
             let older = overrides.iter().take_while(|other| other.entry_id() != id);
             let covered = older.filter(|other| (other.from..other.until).contains(&from)).last();
             let replaced = name(covered.map(|other| other.account).or(former.account(from)));
@@ -101,6 +106,19 @@ mod tests {
             let second =
                 format!("entry|101|swap|anna|2027-01-25T09:00:00.000Z|2027-02-01T09:00:00.000Z|anna|bob|{state}");
             assert_eq!(lines, format!("{first}\n{second}\n"));
+        }
+    }
+
+    #[test]
+    fn only_a_later_absence_in_its_time_voids_an_override() {
+        let cover = "override|#ops|anna|2027-01-18|1w";
+        for (requests, is_voided) in [
+            ([cover, "absence|2027-01-24|3d"], true),
+            ([cover, "absence|2027-01-25|3d"], false),
+            (["absence|2027-01-24|3d", cover], false),
+        ] {
+            let (lines, _) = entry_lines(&entries_after(&requests), NOW);
+            assert_eq!(String::from_utf8_lossy(&lines).contains("|voided\n"), is_voided, "{requests:?}");
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{Override, RoomPaging, Roster, Shifts, Target, TargetKind, Targets};
+use chat::{Override, PagingHours, RoomPaging, Roster, Shifts, Target, TargetKind, Targets};
 use proptest::prelude::*;
 
 use super::*;
@@ -76,17 +76,19 @@ proptest! {
         own_entries in entries(),
         departed in prop::collection::btree_set(0..5_u64, 0..3),
         after in 1..3_usize,
-        targets in prop::collection::vec((1..5_u64, 0..5_usize, prop::sample::select(&["1d", "1w"][..]), entries()), 0..3),
+        targets in prop::collection::vec((1..5_u64, 0..5_usize, prop::sample::select(&["1d", "1w"][..]), entries(), any::<bool>()), 0..3),
         minutes in prop::collection::vec(0..SPAN_HOURS * 60, 20),
     ) {
         let now = Millis::parse_typed(now).expect("a time");
         let room = Name::from_stored("#ops");
         let schedule = build(now, rotation, shifts, &own_entries, &departed);
-        let list = targets.iter().map(|(people, turn, length, entries)| {
+        let list = targets.iter().map(|(people, turn, length, entries, has_hours)| {
             let Schedule { paging, available, absences, .. } = build(now, *people, Some((length, "Asia/Tokyo")), entries, &BTreeSet::new());
             let RoomPaging { mut rotation, shifts, overrides, .. } = paging;
             rotation.rotate_left(turn % *people as usize);
-            Target { id: AccountId(9), kind: TargetKind::Room, roster: Roster { rotation, shifts, overrides, available, absences } }
+            let roster = Roster { rotation, shifts, overrides, available, absences };
+            let hours = PagingHours::parse("mon-fri 9-17[Europe/Berlin]").filter(|_| *has_hours);
+            Target { id: AccountId(9), kind: TargetKind::Room, roster, hours }
         });
         let with_targets = Schedule { targets: Targets { after, list: list.collect() }, ..schedule.clone() };
         let without_absences = Schedule { absences: [].into(), ..schedule.clone() };
@@ -110,7 +112,7 @@ proptest! {
 
             let is_absent = |account: &AccountId| schedule.absences.get(account).is_some_and(|all| all.iter().any(|one| one.includes(at)));
             let own = Order::new(&schedule).at(at);
-            prop_assert_eq!(order.first(), own.first(), "a target is never the first");
+            prop_assert!(order.first() == own.first() || own.iter().all(is_absent), "a target is the first only for the absent");
             prop_assert!(own.iter().all(|account| order.contains(account)), "a target removes nobody");
             prop_assert!(order.iter().all(|account| schedule.available.contains(account)));
             prop_assert_eq!(order.len(), BTreeSet::from_iter(&order).len(), "nobody comes twice");
