@@ -204,6 +204,8 @@ type Card = {
   from: string;
   triggeredAt: number;
   firing: number;
+  /** The id at which it last got a new alert or a higher severity, or 0. */
+  grown?: number;
   traits: string[];
   alerts: CardAlert[];
   snooze?: { by: string; until: number };
@@ -230,8 +232,8 @@ type Incident = {
   seen?: Gravity;
   card?: Card;
 };
-/** How bad an incident is. The number of `firing` alerts is known only with its card. */
-type Gravity = { severity?: Incident['severity']; firing?: number };
+/** How bad an incident is. All but the severity is known only with its card. */
+type Gravity = { severity?: Incident['severity']; firing?: number; grown?: number };
 /** How bad incidents were when the person saw them, by their ids. */
 type Seen = Record<number, Gravity | undefined>;
 /** The result of an answer. The incidents that were `leftOut` had worsened. */

@@ -87,6 +87,8 @@ pub enum DataLine<'a> {
     IncidentDetails { id: MessageId, acknowledged: Acknowledgement, paged: &'a str, page: PageFields<'a> },
     /// For `incidents`: follows the details of an incident that has a severity.
     IncidentSeverity { id: MessageId, word: &'a str, rank: u64 },
+    /// For `incidents` and `cards`: the entry that last brought the incident an alert or a severity that an earlier answer would not cover.
+    IncidentGrown { id: MessageId, at: MessageId },
     /// For `cards`: an incident. The lines up to the next card belong to it.
     Card {
         id: MessageId,
@@ -266,6 +268,7 @@ lines! { DataLine {
     "incident" Incident { id, room, is_acknowledged: Acknowledged, account, text: Rest },
     "incident_details" IncidentDetails { id, acknowledged, paged, page },
     "incident_severity" IncidentSeverity { id, word, rank },
+    "incident_grown" IncidentGrown { id, at },
     "card" Card { id, room, from, triggered, severity, rank, firing, traits: Spaces },
     "card_snooze" CardSnooze { by, until },
     "card_due" CardDue { only, round: Spaces },
@@ -498,6 +501,7 @@ mod tests {
                 "incident_details|7|TIME|bob|failed|a|b",
                 DataLine::IncidentDetails { id, acknowledged: Acknowledgement::Until(time), paged: "bob", page },
             ),
+            ("incident_grown|7|9", DataLine::IncidentGrown { id, at: MessageId(9) }),
             (
                 "heartbeat|backup|2h|TIME|up",
                 DataLine::Heartbeat { job: "backup", timeout: "2h", reported: time, is_up: true },

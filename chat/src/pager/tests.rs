@@ -11,6 +11,7 @@ mod duty;
 mod flaps;
 mod forms;
 mod full_rooms;
+mod growth;
 mod heartbeats;
 mod histories;
 mod hooks;

@@ -90,6 +90,22 @@ for (const wait of ['an outage', 'a reload', 'a lost request', 'a refusal for no
   });
 }
 
+test('an answer that has waited leaves out a group in which one alert has replaced another', async () => {
+  const { fake, ann, ids, states } = storm();
+  const list = fake.do_incidents;
+  ann.talk.incidents.cards.fetch();
+  ann.settle();
+  ann.cut();
+  const answer = ann.talk.incidents.act('acknowledge', ids, 1);
+  fake.do_incidents = (connection, args, account) => {
+    const last = list(connection, args, account);
+    if (args[1] === 'cards') connection.queue.push(`incident_grown|${ids[2]}|${fake.id + 1}`);
+    return last;
+  };
+  assert.deepEqual((await ann.finish(answer)).leftOut, [ids[2]]);
+  assert.deepEqual(states(), ['acknowledged', 'acknowledged', 'triggered']);
+});
+
 test('an answer whose reply was lost is not given again for fewer incidents', async () => {
   const { ann, bob, ids, raise, states } = storm();
   const answer = ann.talk.incidents.act('acknowledge', ids, 1);

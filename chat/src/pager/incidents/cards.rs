@@ -119,6 +119,15 @@ pub(crate) fn for_handoff<S: Storage>(storage: &S, room: AccountId) -> Result<Ve
     Ok(cards)
 }
 
+impl AlertTracking {
+    /// Prints the line by which a client tells whether its user has seen all alerts of an incident, however many they are.
+    pub(super) fn write_growth(&self, id: MessageId, out: &mut BytesMut) {
+        if self.grown > 0 {
+            DataLine::IncidentGrown { id, at: MessageId(self.grown) }.write(out);
+        }
+    }
+}
+
 impl CardAlerts {
     fn from_text(text: &str) -> Self {
         let unlisted = text.matches("\u{2028}FIRING ").count() as u64;
@@ -168,6 +177,7 @@ fn write<S: Storage>(storage: &S, account: AccountId, id: MessageId, out: &mut B
     if let Some(incident) = incident.filter(|one| one.last_paged.is_some() || card.tracking.snooze.is_none()) {
         write_due_step(storage, &incident, out)?;
     }
+    card.tracking.write_growth(id, out);
     for alert in &list.alerts {
         write_alert(alert, card.tracking.is_new(alert), out);
     }

@@ -124,5 +124,6 @@ fn write_details<S: Storage>(storage: &S, incident: &Incident, out: &mut BytesMu
     if let Some(severity) = storage.incident_archive(id)?.severity {
         DataLine::IncidentSeverity { id, word: severity.as_str(), rank: severity.rank() }.write(out);
     }
+    storage.alert_tracking(id)?.write_growth(id, out);
     Ok(())
 }

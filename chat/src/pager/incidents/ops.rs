@@ -93,6 +93,7 @@ pub(crate) const INCIDENTS: Op = Op {
         "incident_severity",
         "incident_summary",
         "incident_held",
+        "incident_grown",
         "incident_event",
         "incident_snooze",
         "incident_hand_over",

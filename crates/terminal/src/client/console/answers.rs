@@ -1,6 +1,6 @@
 //! `/ack` and `/resolve`, which cover only what the user has seen.
 //!
-//! An incident counts as *seen* if it was on the screen before the user began to type the command, and its severity is the one that it had
+//! An incident counts as *seen* if it was on the screen before the user began to type the command, with the severity and the alerts that it had
 //! then. The client library hands back an answer that has had to wait, and its incidents are then read again before it is repeated.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +30,11 @@ pub(super) struct ShownIncidents {
     severities: BTreeMap<MessageId, String>,
     /// The severities that have been replaced since the line was begun.
     replaced: BTreeMap<MessageId, String>,
+    /// The id at which each incident last got a new alert, as far as replies have said so.
+    grown: BTreeMap<MessageId, MessageId>,
+    /// The newest id that this client knows of, and the one that it knew of when the line was begun.
+    newest: MessageId,
+    seen_until: MessageId,
 }
 
 impl ShownIncidents {
@@ -53,16 +58,35 @@ impl ShownIncidents {
         true
     }
 
-    /// Records the severities in a reply to `incidents` with `details` or `cards`.
-    pub(super) fn set_severities(&mut self, reply: &Reply) {
+    /// Records the severities and the new alerts in a reply to `incidents` with `details` or `cards`.
+    pub(super) fn update(&mut self, reply: &Reply) {
         for (id, severity) in severities_in(reply) {
             self.set_severity(id, &severity);
         }
+        self.set_growth(reply);
+    }
+
+    fn set_growth(&mut self, reply: &Reply) {
+        for line in reply.data_lines() {
+            if let DataLine::IncidentGrown { id, at } = line {
+                if self.grown.len() >= SHOWN_MAX && !self.grown.contains_key(&id) {
+                    self.grown.pop_first();
+                }
+                self.grown.insert(id, at);
+                self.advance_to(at);
+            }
+        }
+    }
+
+    /// Records that the user can know of everything up to this id. A new alert comes as a message.
+    pub(super) fn advance_to(&mut self, id: MessageId) {
+        self.newest = self.newest.max(id);
     }
 
     pub(super) fn begin_line(&mut self) {
         self.lines_begun += 1;
         self.replaced.clear();
+        self.seen_until = self.newest;
     }
 
     fn seen(&self) -> BTreeSet<MessageId> {
@@ -128,6 +152,8 @@ pub(super) struct Answer {
     /// Whether any request has been handed back. Changes of severities may then have been missed.
     is_delayed: bool,
     seen_severities: BTreeMap<MessageId, String>,
+    /// An alert that has come after this id is not answered. It is `None` if the action silences nothing.
+    seen_until: Option<MessageId>,
     matched: u64,
     has_left_out: bool,
 }
@@ -196,6 +222,7 @@ impl Console {
             key: None,
             is_delayed: false,
             seen_severities: if is_silencing { self.shown_incidents.seen_severities() } else { BTreeMap::new() },
+            seen_until: is_silencing.then_some(self.shown_incidents.seen_until),
             matched: 0,
             has_left_out: false,
         };
@@ -213,7 +240,7 @@ impl Console {
         }
         match (step, last.verdict(), answer.single()) {
             (Step::List(seen), Verdict::Ok, _) => return self.answer_seen(answer, &seen, reply, now),
-            (Step::ReadAgain, Verdict::Ok, _) => self.shown_incidents.set_severities(reply),
+            (Step::ReadAgain, Verdict::Ok, _) => self.shown_incidents.update(reply),
             (Step::Send, Verdict::Retry(code), _) if code != Some(RetryCode::Upgrading) => {
                 let key = reply.key.clone();
                 return self.submit_answer(Answer { step: Step::ReadAgain, key, is_delayed: true, ..answer }, now);
@@ -256,6 +283,7 @@ impl Console {
     fn answer_seen(&mut self, mut answer: Answer, seen: &BTreeSet<MessageId>, list: &Reply, now: Instant) {
         let is_resolve = answer.action == Action::Resolve;
         let mut unseen = 0;
+        self.shown_incidents.set_growth(list);
         for (incident, details) in list.incidents_with_details() {
             if incident.is_acknowledged && !is_resolve {
                 continue;
@@ -303,15 +331,23 @@ impl Console {
 
     fn leave_out_worsened(&mut self, answer: &mut Answer) {
         for id in std::mem::take(&mut answer.current) {
-            match answer.seen_severities.get(&id).zip(self.shown_incidents.severities.get(&id)) {
+            let ShownIncidents { severities, grown, .. } = &self.shown_incidents;
+            let change = match answer.seen_severities.get(&id).zip(severities.get(&id)) {
                 Some((seen, severity)) if may_be_worse(severity, seen) => {
-                    let severity = if severity.is_empty() { "unrated" } else { severity };
-                    let notice = format!("left out incident {id}, which has become {severity} since you saw it");
-                    self.print_alert(&format!("{notice}; repeat the command to include it"));
-                    answer.has_left_out = true;
+                    format!("become {}", if severity.is_empty() { "unrated" } else { severity })
                 }
-                _ => answer.current.push(id),
-            }
+                _ if answer.seen_until.zip(grown.get(&id)).is_some_and(|(seen, at)| *at > seen) => {
+                    "got a new alert".to_owned()
+                }
+                _ => {
+                    answer.current.push(id);
+                    continue;
+                }
+            };
+            self.print_alert(&format!(
+                "left out incident {id}, which has {change} since you saw it; repeat the command to include it"
+            ));
+            answer.has_left_out = true;
         }
     }
 

@@ -26,6 +26,7 @@ impl Console {
             Event::Message(_) | Event::Happened(_) | Event::Chats(_) if self.is_raw => self.print_raw(event),
             Event::Message(message) => {
                 self.known_incidents.on_message(message);
+                self.shown_incidents.advance_to(message.id);
                 self.message(message, now);
             }
             Event::Happened(event) if event.what == "oncall" || event.related_incident().is_some() => {
@@ -229,7 +230,7 @@ impl Console {
             (PendingRequest::OwnMessage(id), _) => self.print_on_call(id),
             (PendingRequest::Activity(purpose), _) => self.on_activity_reply(&purpose, reply, now),
             (PendingRequest::Titles(chat, history), _) => {
-                self.shown_incidents.set_severities(reply);
+                self.shown_incidents.update(reply);
                 self.on_history_page(&chat, &history, &titles(reply), now);
             }
             (PendingRequest::Answer(answer), _) => self.on_answer_reply(*answer, reply, now),
@@ -292,7 +293,7 @@ impl Console {
         for incident in reply.incidents() {
             self.shown_incidents.add(incident.id);
         }
-        self.shown_incidents.set_severities(reply);
+        self.shown_incidents.update(reply);
         let reply = self.with_facts(reply);
         for line in self.formatter.reply(&reply) {
             self.screen.print(&line);

@@ -284,6 +284,7 @@ impl Console {
     /// Handles the list of chats. After a login, reports the unread messages.
     pub(super) fn listed(&mut self, chats: &[Chat]) {
         self.chats.listed(chats);
+        self.shown_incidents.advance_to(chats.iter().map(Chat::newest_id).max().unwrap_or_default());
         let Some(with_people) = self.unread_report_due.take() else { return };
         let mut unread = self.chats.unread_chats(self.to.as_deref());
         unread.retain(|chat| with_people || is_room(chat));

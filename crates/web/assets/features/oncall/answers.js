@@ -10,14 +10,15 @@ import { urgencyOf } from './urgency.js';
 const ERROR = 3;
 
 /** @param {Pick<Incident, 'severity' | 'card'>} incident @returns {Gravity} */
-export const gravityOf = ({ severity, card }) => ({ severity, firing: card?.firing });
+export const gravityOf = ({ severity, card }) => ({ severity, firing: card?.firing, grown: card?.grown });
 
-/** Whether an incident has more alerts, or a severity that may be higher, by the rule of docs/reference/pager.md. @param {Gravity} before @param {Gravity} after */
+/** Whether an incident has another alert, or a severity that may be higher, by the rule of docs/reference/pager.md. @param {Gravity} before @param {Gravity} after */
 export function hasWorsened(before, after) {
   const [old, now] = [before.severity, after.severity];
   const isUnknown = now && !now.rank && now.word !== old?.word;
   const isWorse = isUnknown ? urgencyOf(old?.rank) <= ERROR : urgencyOf(now?.rank) > urgencyOf(old?.rank);
-  return isWorse || Number(after.firing) > Number(before.firing);
+  // An alert that has only returned with an echo shows in nothing but the number.
+  return isWorse || Number(after.grown) > Number(before.grown) || Number(after.firing) > Number(before.firing);
 }
 
 /** Says which incidents an answer has left out. @param {number[]} ids */

@@ -113,9 +113,10 @@ export function parseCards(data) {
     const rest = (/** @type {number} */ at) => fields.slice(at).join('|');
     if (word === 'card') {
       const [id, , from, time, severity, rank, firing, traits] = fields;
-      card = { from, triggeredAt: Date.parse(time), firing: Number(firing), traits: traits.split(' '), alerts: [] };
+      card = { from, triggeredAt: Date.parse(time), firing: Number(firing), grown: 0, traits: traits.split(' '), alerts: [] };
       cards.set(Number(id), { card, severity: severity ? { word: severity, rank: Number(rank) } : undefined });
     }
+    if (word === 'incident_grown' && card) card.grown = Number(fields[1]);
     if (word === 'card_snooze' && card) card.snooze = { by: fields[0], until: Date.parse(fields[1]) };
     if (word === 'card_due' && card) card.due = { only: fields[0], round: fields[1].split(' ') };
     if (word === 'alert') card?.alerts.push({ state: fields[0], name: fields[2], title: rest(3), description: '', labels: [], links: [] });

@@ -86,6 +86,29 @@ fn an_answer_that_has_waited_reads_its_incidents_again_and_keeps_its_key() {
 }
 
 #[test]
+fn an_answer_that_has_waited_leaves_out_a_group_with_another_alert_until_it_is_repeated() {
+    let mut alice = with_two_warnings();
+    alice.receives(&Event::Chats(vec![listed("#ops", 800, 800, 0)]));
+    alice.types("");
+    assert_eq!(alice.types("/resolve 1 2\r"), ["resolve|1,2"]);
+    let final_line = FinalLine::new(chat::Reply::retry(chat::RetryCode::Unknown, "lost"));
+    alice.receives(&Event::Reply(Reply { data: Vec::new(), key: None, final_line }));
+    let cards = [
+        "card|1|#ops|bob|2026-12-17T12:00:00.000Z|warning|2|1|",
+        "incident_grown|1|800",
+        "card|2|#ops|bob|2026-12-17T12:00:00.000Z|warning|2|1|",
+        "incident_grown|2|801",
+    ];
+    assert!(
+        alice
+            .answers("incidents|1,2|cards", &cards, "incidents|2")
+            .contains("left out incident 2, which has got a new alert")
+    );
+    assert_eq!(alice.types(""), ["resolve|1"]);
+    assert_eq!(alice.types("/resolve 2\r"), ["resolve|2"]);
+}
+
+#[test]
 fn each_further_request_of_an_answer_that_has_waited_reads_its_incidents_first() {
     let mut alice = TestUser::logged_in();
     let ids = Vec::from_iter((1..=101).map(|id: u64| id.to_string()));
