@@ -260,6 +260,8 @@ features! {
     RestoredPrivacy = 21,
     /// A page can fail because the operator's account has not accepted the service's terms.
     UnacceptedTerms = 21,
+    /// `@pager` asks a person to test a phone that has had no tap for a long time.
+    TestRequests = 21,
 }
 
 #[cfg(test)]

@@ -164,6 +164,7 @@ fn the_web_client_supports_habits_from_other_chat_programs() {
 fn a_browser_books_a_holiday_and_swaps_a_shift() {
     browse("oncall/holiday.mjs");
     browse("oncall/schedule-entries.mjs");
+    browse("oncall/duty-reminders.mjs");
 }
 
 #[test]

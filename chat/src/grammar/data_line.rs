@@ -142,6 +142,8 @@ pub enum DataLine<'a> {
     Device { id: &'a str, used: Option<Millis>, words: Vec<&'a str>, label: &'a str },
     /// For `contact` with a room: the methods by which that room can page a person, and those that are tested.
     Reach { name: &'a str, methods: Vec<&'a str>, tested: Vec<&'a str> },
+    /// For `contact` with a room: follows a person's line, with the time of the last tap for each of their tested methods.
+    ReachTested { name: &'a str, method: &'a str, time: Millis },
     /// For a room's verdict: a `problem` or a `warning`, and what to do about it.
     Finding { level: &'a str, cause: &'a str, remedy: &'a str },
     /// For `contact|qr`: one row of the code, with `1` for a dark module and `0` for a light one.
@@ -287,6 +289,7 @@ lines! { DataLine {
     "contact" Contact { method, state, tested: OrEmpty, address },
     "device" Device { id, used: OrEmpty, words: Spaces, label: Rest },
     "reach" Reach { name, methods: Commas, tested: Commas },
+    "reach_tested" ReachTested { name, method, time },
     "finding" Finding { level, cause, remedy },
     "qr" Qr { modules },
     "code" Code { code, text: Rest },
@@ -510,6 +513,7 @@ mod tests {
                 "heartbeat|backup|2h|TIME|down",
                 DataLine::Heartbeat { job: "backup", timeout: "2h", reported: time, is_up: false },
             ),
+            ("reach_tested|bob|ntfy|TIME", DataLine::ReachTested { name: "bob", method: "ntfy", time }),
             ("picture|bob|9f86", DataLine::Picture { name: "bob", hash: "9f86" }),
             ("status|bob|-|a|b", DataLine::Status { name: "bob", until: None, text: "a|b" }),
             ("status|bob|TIME|out", DataLine::Status { name: "bob", until: Some(time), text: "out" }),

@@ -41,17 +41,24 @@
 //! |recovered|0                     `plainsong recover` ends the maintenance and the answers of all rooms
 //! ```
 //!
+//! Format 21 adds:
+//!
+//! ```text
+//! |ask-test|7|12|80|1799000        account 12, last asked by entry 80, must test its phone before its shift, which may have begun
+//! ```
+//!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
 //! member has acknowledged or a job has reported.
 
 use std::fmt::{self, Write};
 
-use super::fields::read_account;
+use super::fields::{OrEmpty, optional, read_account};
 use super::health::cluster_reports::ClusterReport;
 use super::health::listed_rooms;
 use super::incidents::steps::{self, PageReport, incident_at};
 use super::incidents::{pauses, snoozes, tracking};
 use super::intake::job_heartbeats;
+use super::phones::test_requests::DueTest;
 use super::schedule::handoffs::{self, Handoff};
 use super::schedule::{absence_notices, holds};
 use super::{departures, frozen, recovery};
@@ -121,6 +128,8 @@ pub enum LeaderRecord {
     Listed,
     /// This job heartbeat has run out while the cluster had no majority, and gets more time.
     Grace(JobName, u64),
+    /// A person is asked to test their phone.
+    AskForTest(DueTest),
 }
 
 impl LeaderEntry {
@@ -147,6 +156,7 @@ impl LeaderEntry {
             LeaderRecord::Cluster(ClusterReport { condition, .. }) => condition.feature(),
             LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) => Feature::PageResults,
             LeaderRecord::Backlog => Feature::ShortSteps,
+            LeaderRecord::AskForTest(_) => Feature::TestRequests,
             LeaderRecord::Retried(..) => Feature::PageRetries,
             LeaderRecord::Snoozed(_) => Feature::Answers,
             LeaderRecord::Notice | LeaderRecord::Forwarded(_) => Feature::PagerNotices,
@@ -188,6 +198,7 @@ impl LeaderEntry {
             "recovered" if room == args => LeaderRecord::Recovered,
             "backlog" if room == args => LeaderRecord::Backlog,
             "page-result" => read_result(rest)?,
+            "ask-test" => LeaderRecord::AskForTest(read_due_test(rest)?),
             "retried" => {
                 let (account, rest) = split_field(rest)?;
                 let (result, steps) = split_field(rest)?;
@@ -236,6 +247,9 @@ impl LeaderEntry {
             LeaderRecord::Cluster(report) => return write!(out, "{}|{room}|{report}", Self::CLUSTER),
             LeaderRecord::Recovered => return write!(out, "recovered|{room}"),
             LeaderRecord::Backlog => return write!(out, "backlog|{room}"),
+            LeaderRecord::AskForTest(DueTest { account, version, shift }) => {
+                return write!(out, "ask-test|{room}|{account}|{version}|{}", OrEmpty(&shift.map(|from| from.0)));
+            }
             LeaderRecord::Told(notice) => return write!(out, "told|{room}|{notice}"),
             LeaderRecord::Planned(since) => return write!(out, "planned|{room}|{}", since.0),
             LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
@@ -266,6 +280,7 @@ impl LeaderEntry {
             | LeaderRecord::Told(_)
             | LeaderRecord::Planned(_)
             | LeaderRecord::Grace(..)
+            | LeaderRecord::AskForTest(_)
             | LeaderRecord::Listed
             | LeaderRecord::Cluster(_)
             | LeaderRecord::Hold(_, Some(_)) => 1,
@@ -313,6 +328,7 @@ impl LeaderEntry {
             LeaderRecord::Grace(name, version) => job_heartbeats::grant_grace(storage, entry, &room, name, *version)?,
             LeaderRecord::Listed => listed_rooms::add(storage, entry.index, room.id)?,
             LeaderRecord::Cluster(report) => report.apply(storage, entry, room)?,
+            LeaderRecord::AskForTest(due) => due.apply(storage, entry, &room)?,
             LeaderRecord::Recovered | LeaderRecord::Backlog => {}
             LeaderRecord::RestartTimers => restart_timers(storage, entry, room.id, paging)?,
         }
@@ -347,6 +363,14 @@ fn read_result(fields: &str) -> Option<LeaderRecord> {
         urgency,
     };
     Some(LeaderRecord::PageResult(report, read_steps(steps)?))
+}
+
+/// Reads `account|version|[shift]`.
+fn read_due_test(fields: &str) -> Option<DueTest> {
+    let (account, rest) = split_field(fields)?;
+    let (version, shift) = split_field(rest)?;
+    let shift = optional(shift, |digits| number::parse(digits).map(Millis))?;
+    Some(DueTest { account: read_account(account)?, version: number::parse(version)?, shift })
 }
 
 /// Reads `version[|reason|until]`.

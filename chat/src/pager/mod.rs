@@ -117,6 +117,7 @@ pub use phones::page_result::{Degraded, PageResult, ServiceFailure};
 pub use phones::page_summary::{PageLine, PageSummary, WaitingIncidents};
 pub use phones::phone_page::{PageRecord, PhonePage, RingingPage};
 pub use phones::queries::{OwnContacts, RingingStatus};
+pub use phones::test_requests::{DueTest, TESTED_DAYS, TestRequest};
 pub use phones::unreached::{Unreached, UnreachedIncident};
 pub use queries::{Due, OnCallDetails};
 pub use recovery::last_recovery;

@@ -26,6 +26,7 @@ mod short_steps;
 mod steps;
 mod story;
 mod targets;
+mod test_requests;
 mod three_rules;
 mod urgency;
 mod waiting;

@@ -101,6 +101,7 @@ test('a phone and a monitor are connected in the browser, and one tap acknowledg
   await press(ann, 'Close');
   await openSettings(ann);
   await until('only the backup is untested', async () => (await untested()) === 'bob');
+  await ann.getByText(/Tested: ntfy on \d+ \w+ \d{4}/).waitFor();
   await closeDialog(ann);
   await open(ann, '#ops');
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::listed_rooms::{self, ListedRooms};
 use super::problems::{self, PagingProblem};
+use crate::pager::phones::test_requests::{TestRequest, last_request};
 use crate::pager::schedule::held::Holding;
 use crate::pager::schedule::room_schedule::{Schedule, everyone, schedule};
 use crate::{
@@ -48,6 +49,8 @@ pub struct PagedPerson {
     pub name: Name,
     /// The phones that get pages.
     pub phones: Vec<PagedPhone>,
+    /// When they were last asked to test those.
+    pub asked: TestRequest,
 }
 
 /// A phone, without its address.
@@ -59,8 +62,8 @@ pub struct PagedPhone {
     pub proven_at: u64,
     /// Whether it listens at an ntfy server that is not in use any more.
     pub is_left_behind: bool,
-    /// Whether it has ever acknowledged a page.
-    pub is_tested: bool,
+    /// When it last acknowledged a page.
+    pub tested: Option<Millis>,
     /// Whether it was added or confirmed under the present password.
     pub is_confirmed: bool,
 }
@@ -97,11 +100,11 @@ fn read<S: Storage>(storage: &S, known: &ListedRooms, name: &Name, now: Millis) 
                 method: phone.method,
                 proven_at: phone.proven_at(),
                 is_left_behind: servers.has_left_behind(phone),
-                is_tested: phone.tested.is_some(),
+                tested: phone.tested.map(|(_, time)| time),
                 is_confirmed: phone.state == ContactState::Active,
             });
         }
-        people.insert(account, PagedPerson { name, phones });
+        people.insert(account, PagedPerson { name, phones, asked: last_request(storage, account)? });
     }
     let holding = Holding::read(storage, room)?;
     let most_paged = match holding.reason {

@@ -31,7 +31,7 @@ pub(crate) const CONTACT: Op = Op {
     help: "contact[|#room]: your phones, or who has one; contact|ntfy or contact|pushover|key: adds one; contact|action|method: test, \
            confirm or remove; contact|#room|verdict: whether it can page; contact|qr: your ntfy topic as a QR code",
     examples: &["contact", "contact|#ops|verdict", "contact|test|ntfy"],
-    reply: ReplyShape::Pages(&["service", "contact", "reach", "finding", "qr"]),
+    reply: ReplyShape::Pages(&["service", "contact", "reach", "reach_tested", "finding", "qr"]),
     read: |args| parse(args).map(Request::Contact),
 };
 

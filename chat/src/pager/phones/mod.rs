@@ -11,5 +11,6 @@ pub(super) mod page_summary;
 pub(super) mod phone_page;
 pub(super) mod queries;
 pub(super) mod taps;
+pub(super) mod test_requests;
 pub(super) mod unreached;
 mod waiting;

@@ -19,7 +19,7 @@
 
 use std::sync::OnceLock;
 
-use chat::{AccountChange, Command, FLOOR_FORMAT, Feature, NEWEST_FORMAT};
+use chat::{AccountChange, Command, FLOOR_FORMAT, Feature, LeaderEntry, LeaderRecord, NEWEST_FORMAT};
 use plainsong_consensus::Format;
 
 /// The oldest format at which a cluster serves. Every replica that passes the handshake reads it.
@@ -45,6 +45,7 @@ fn required_feature(command: &Command) -> Option<Feature> {
     match command {
         Command::Change { change, .. } => change.feature(),
         Command::Operator { change: AccountChange::MakePrivate, .. } => Some(Feature::RestoredPrivacy),
+        Command::Paging(LeaderEntry { record: LeaderRecord::AskForTest(_), .. }) => Some(Feature::TestRequests),
         _ => None,
     }
 }

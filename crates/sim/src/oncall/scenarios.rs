@@ -7,6 +7,7 @@ mod duty;
 mod floods;
 mod keys;
 mod outages;
+mod phone_tests;
 mod phones;
 mod targets;
 mod verdicts;

@@ -123,7 +123,8 @@ fn for_phone(schedule: &Schedule, notice: &str) -> String {
     end_of(&convert_notice_times(notice, print))
 }
 
-fn zone_of(schedule: &Schedule) -> &str {
+/// Returns the name of the rotation's time zone.
+pub(super) fn zone_of(schedule: &Schedule) -> &str {
     schedule.paging.shifts.as_ref().map_or("UTC", |shifts| shifts.start.zone())
 }
 

@@ -25,6 +25,7 @@ mod lane;
 mod last_poll;
 mod notice_budget;
 pub(super) mod page;
+mod phone_tests;
 mod plan;
 pub(super) mod reasons;
 mod retries;

@@ -7,9 +7,10 @@ use std::time::{Duration, Instant};
 
 use chat::{
     AccountId, ContactMethod, Incident, Millis, Name, PageResult, PagedPerson, PagedPhone, PagingProblem,
-    RoomReadiness, ServiceFailure, Team, comma_separated,
+    RoomReadiness, ServiceFailure, TESTED_DAYS, Team, comma_separated, notice_time,
 };
 
+use super::phone_tests::Unproven;
 use crate::paging::finding::{Finding, Level};
 use crate::paging::order::Order;
 use crate::paging::skips;
@@ -34,7 +35,7 @@ pub(crate) struct Verdict {
     pub private: Vec<Finding>,
     /// The pages that have failed, which `status` shows to all who can see the room.
     pub failures: Vec<Finding>,
-    /// The people whose phones are all broken, each with a position in `private` that says why.
+    /// The people whose phones are all broken or overdue for a test, each with a position in `private` that says why.
     unreachable: BTreeMap<AccountId, usize>,
 }
 
@@ -118,6 +119,7 @@ impl Judge<'_> {
             verdict.add(Level::Problem, "it has nobody to page", "add people to the room, and set up a rotation");
         } else {
             self.examine_phones(verdict, &on_duty, can_page);
+            self.examine_tests(verdict, &on_duty, order.first().copied());
         }
         for (cause, remedy) in skips::describe(&team.schedule, &team.schedule.skips(at)) {
             verdict.add(Level::Warning, &cause, remedy);
@@ -177,7 +179,7 @@ impl Judge<'_> {
             );
         }
         let phones = Vec::from_iter(people.iter().flat_map(|(_, person)| self.phones(person)));
-        if can_page && !phones.is_empty() && !phones.iter().any(|phone| phone.is_tested) {
+        if can_page && !phones.is_empty() && !phones.iter().any(|phone| phone.tested.is_some()) {
             verdict.add(
                 Level::Warning,
                 "no phone has ever answered a page",
@@ -194,6 +196,23 @@ impl Judge<'_> {
                 verdict.add(Level::Warning, &format!("{cause} (seen by replica {replicas})"), &remedy);
                 verdict.private.last_mut().expect("it was added").is_failed_probe = true;
             }
+        }
+    }
+
+    fn examine_tests(&self, verdict: &mut Verdict, people: &[(AccountId, &PagedPerson)], on_call: Option<AccountId>) {
+        for &(account, person) in people {
+            let unproven = Unproven::of(person, &self.channels, self.now);
+            let Some(Unproven { tested, .. }) = unproven.filter(|one| one.is_overdue(on_call == Some(account))) else {
+                continue;
+            };
+            let last =
+                tested.map_or_else(|| "never tested".to_owned(), |time| format!("last tested {}", notice_time(time)));
+            verdict.unreachable.entry(account).or_insert(verdict.private.len());
+            verdict.add(
+                Level::Warning,
+                &format!("the phone of {} has had no tap for {TESTED_DAYS} days ({last})", person.name),
+                "they can test it under \"Set up your phone\", or with /phone",
+            );
         }
     }
 

@@ -1,15 +1,17 @@
-//! Keeps the verdicts of the listed rooms up to date, and decides when `oncall.watchdog_url` is requested.
+//! Keeps the verdicts of the listed rooms up to date, asks their people for tests, and decides when `oncall.watchdog_url` is requested.
 //!
 //! It reads the replicated state itself, and not through the pager. So it also notices a pager that is stuck.
 
 use std::time::{Duration, Instant};
 
 use chat::{
-    Command, Effect, EventKind, HeldRooms, LeaderEntry, LeaderRecord, Millis, Name, PagingProblem, RoomReadiness,
-    ServiceFailure, reads,
+    Command, Effect, EventKind, Feature, HeldRooms, LeaderEntry, LeaderRecord, Millis, Name, PagingProblem,
+    RoomReadiness, ServiceFailure, reads,
 };
 
+use super::phone_tests;
 use super::verdict::{Verdict, cluster_findings};
+use crate::machine::format_of;
 use crate::paging::finding::Finding;
 use crate::replica::context::Context;
 use crate::replica::events::Action;
@@ -122,6 +124,22 @@ impl PagingWatch {
         }
     }
 
+    /// Asks one person to test their phone. The next read finds any other.
+    fn ask_for_test(&mut self, cx: &mut TaskContext<'_, Purpose>, rooms: &[RoomReadiness]) {
+        if self.is_writing || !cx.is_active_leader() || cx.formats.allowed < format_of(Feature::TestRequests) {
+            return;
+        }
+        let entry = rooms.iter().find_map(|RoomReadiness { name, team, .. }| {
+            let team = team.as_ref().filter(|_| cx.paging_setups.is_listed(name))?;
+            let due = phone_tests::find_due(team, &cx.paging_setups.channels(name), Millis(cx.agreed_time()))?;
+            Some(LeaderEntry { room: team.room, record: LeaderRecord::AskForTest(due) })
+        });
+        if let Some(entry) = entry {
+            self.is_writing = true;
+            cx.write(Purpose::Write, &Command::Paging(entry));
+        }
+    }
+
     fn request_watchdog(&mut self, cx: &mut TaskContext<'_, Purpose>, began: Instant, rooms: &[RoomReadiness]) {
         // After one failed page, the next person can still be woken.
         let problem = rooms
@@ -192,6 +210,7 @@ impl LeaderTask for PagingWatch {
                 self.judge(cx, &rooms);
                 self.holds = holds;
                 self.record_listed(cx, &rooms);
+                self.ask_for_test(cx, &rooms);
             }
             Purpose::Watchdog(began) if cx.is_active_leader() => self.request_watchdog(cx, began, &rooms),
             Purpose::Watchdog(_) | Purpose::Write => {}

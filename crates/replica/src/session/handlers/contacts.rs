@@ -169,6 +169,9 @@ async fn reach(ctx: HandlerContext, me: &Principal, services: &PagingServices, r
         contacts.retain(|one| one.tested.is_some() && one.state == ContactState::Active);
         let tested = contacts.iter().map(|one| one.method.as_str()).collect();
         DataLine::Reach { name: name.as_str(), methods, tested }.write(&mut lines);
+        for (method, (_, time)) in contacts.iter().filter_map(|one| Some((one.method, one.tested?))) {
+            DataLine::ReachTested { name: name.as_str(), method: method.as_str(), time }.write(&mut lines);
+        }
     }
     ctx.print_in_pieces(lines.into()).await?;
     let command = services.has_command.then_some("command");

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{AccountId, MessageId, Millis, PageRecord};
 
-use super::calendar::{DAY, HOUR, format_time};
+use super::calendar::{DAY, HOUR, format_minute, format_time};
 use super::replies::Asker;
 use super::{Applying, Expected, Loss, Model, NEVER, OrRefused, Timeline, Transition, number};
 use crate::oncall::{COMMAND_ROOMS, NTFY_URL};
@@ -30,6 +30,8 @@ pub struct Contacts {
     all: BTreeMap<(u64, String), Timeline<Option<Contact>>>,
     /// The method and the time of each account's recent test pages.
     tests: BTreeMap<u64, Vec<(String, u64)>>,
+    /// The id of the entry that last asked each account for a test.
+    asked: BTreeMap<u64, u64>,
     /// A day, and its test pages for other accounts and for members of listed rooms.
     daily_tests: (u64, [u64; 2]),
     /// The accounts that have added each address. A terminal can type a key while it is logged in to another account than it expects.
@@ -172,6 +174,23 @@ impl Model {
             self.report_loss(entry, me, Loss::Phone);
         }
         Ok(if fields[0] == "test" { Expected::Counted(entry.id) } else { Expected::Noted })
+    }
+
+    /// Applies a leader's `account|version|[shift]`.
+    pub(super) fn ask_for_test(&mut self, entry: Applying, room: u64, fields: &[&str]) {
+        let account = number(fields[0]);
+        let is_available = self.rooms.available_throughout(room, entry.id, entry.id + 1).contains(&account);
+        if !is_available || self.contacts.asked.get(&account).copied().unwrap_or(0) != number(fields[1]) {
+            return;
+        }
+        self.contacts.asked.insert(account, entry.id);
+        let from = fields[2].parse().map_or_default(|from| format!(" from {}", format_minute(from)));
+        let text = format!(
+            "You are on call in {}{from}, and your phone has had no tap for 30 days. Please test it: /#/phone in the web client, or \
+             /phone in the terminal.",
+            self.rooms.name(room)
+        );
+        self.tell_person(account, text);
     }
 
     fn take_daily_test(&mut self, entry: Applying, is_member: bool) -> bool {
@@ -336,6 +355,9 @@ impl Model {
             let ringing = methods(&contacts);
             contacts.retain(|(_, one)| one.tested.is_some() && one.state == "active");
             lines.push(format!("reach|{}|{ringing}|{}", self.name_of(account), methods(&contacts)));
+            for (method, (_, time)) in contacts.iter().filter_map(|(method, one)| Some((method, one.tested?))) {
+                lines.push(format!("reach_tested|{}|{method}|{}", self.name_of(account), format_time(time)));
+            }
         }
         let listing = match (is_listed, asker.channels) {
             (false, _) => "unlisted",

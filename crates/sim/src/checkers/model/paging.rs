@@ -19,7 +19,8 @@ pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 18] = [
+pub const LEADER_ENTRIES: [&str; 19] = [
+    "ask-test",
     "cluster",
     "listed",
     "grace",
@@ -467,6 +468,7 @@ impl Model {
                 }
             }
             "listed" => {}
+            "ask-test" => self.ask_for_test(entry, room, &fields[2..]),
             "cluster" => self.report_cluster(entry, room, number(fields[2]), fields[3], fields[4])?,
             "withdraw" => self.withdraw(entry, room),
             "restart-timers" => self.restart_timers(entry, room),

@@ -132,6 +132,7 @@ pub(super) const ROWS: &[(&str, Class)] = &[
     ("absence_backlog", Automatic),
     ("unannounced_changes", Automatic),
     ("told_skips", Automatic),
+    ("test_requests", Automatic),
     ("shown_pushes", Automatic),
     ("unread_marks", Harmless),
     // Each login renews it.

@@ -107,6 +107,15 @@ impl Console {
             }
         }
         let Some(OkLine::Reach { room, is_listed, .. }) = reply.final_line.ok_line() else { return };
+        let tested = chat::comma_separated(reply.data_lines().filter_map(|line| match line {
+            DataLine::ReachTested { name, method, time } => {
+                Some(format!("{name} ({method} on {})", self.formatter.local(time).strftime("%Y-%m-%d")))
+            }
+            _ => None,
+        }));
+        if !tested.is_empty() {
+            self.print_notice(&format!("tested: {tested}"));
+        }
         let untested = chat::comma_separated(reply.data_lines().filter_map(|line| match line {
             DataLine::Reach { name, tested, .. } if tested.is_empty() => Some(name),
             _ => None,

@@ -8,6 +8,8 @@ import { explain } from '../../store/people/requests.js';
 /** `tested` is a time, or empty. `address` is known only after a login by password. @typedef {{ state: string, tested: string, address: string }} Contact */
 /** Both maps are by method. A service's value is its URL. @typedef {{ services: Map<string, string>, contacts: Map<string, Contact>, problem: string }} Contacts */
 
+const TESTED_FOR = 30 * 86_400_000;
+
 /** @type {Texts} */
 export const METHOD_NAMES = { ntfy: 'ntfy', pushover: 'Pushover', push: 'Browser notifications' };
 
@@ -47,10 +49,16 @@ export function sendTestPage(talk, method) {
   });
 }
 
+/** @param {string} time */
+export const formatTestDate = (time) => new Date(time).toLocaleDateString('en-GB', { dateStyle: 'medium' });
+
+/** Whether a tap at this time still shows that the phone works. @param {string} time is empty if there was none */
+export const isRecentTest = (time) => Date.now() - Date.parse(time) < TESTED_FOR;
+
 /** @param {Contact} [contact] */
 export function describeContact(contact) {
   if (!contact) return 'Not set up';
   if (contact.state === 'disabled') return 'Disabled, because your password was reset';
   if (contact.state === 'unconfirmed') return 'Rings, but shows no texts and cannot acknowledge since your password changed';
-  return contact.tested ? `Tested on ${new Date(contact.tested).toLocaleDateString('en-GB', { dateStyle: 'medium' })}` : 'Not tested yet';
+  return contact.tested ? `Tested on ${formatTestDate(contact.tested)}` : 'Not tested yet';
 }

@@ -3,7 +3,7 @@
 
 import { showDialog } from '../../widgets/dialogs.js';
 import { button, el, put, sync } from '../../widgets/dom.js';
-import { METHOD_NAMES, describeContact, listContacts } from './contacts.js';
+import { METHOD_NAMES, describeContact, isRecentTest, listContacts } from './contacts.js';
 import { makeConfirmation, makeRemoval, makeSteps } from './steps.js';
 
 /** @type {Texts} */
@@ -70,7 +70,7 @@ export function openPhoneGuide(talk) {
         ? action('Confirm', makeConfirmation)
         : action(isActive ? 'Test' : 'Set up', (guide) => makeSteps(guide, isActive));
     const isServed = server !== undefined;
-    const className = isServed && isActive && contact.tested ? 'tested' : contact ? 'untested' : '';
+    const className = isServed && isActive && isRecentTest(contact.tested) ? 'tested' : contact ? 'untested' : '';
     const state = el('small', { className }, isServed ? describeContact(contact) : 'The operator has turned this service off');
     item.firstChild.replaceChildren(
       el('div', {}, el('b', {}, name), el('small', {}, SUITS[method]), state),

@@ -2,13 +2,14 @@
 // How a room can page the people in its schedule. Pure.
 
 import { query } from '../oncall/requests.js';
-import { METHOD_NAMES } from './contacts.js';
+import { METHOD_NAMES, formatTestDate } from './contacts.js';
 
 const NO_PHONE = 'No phone';
 
 /**
  * `services` names what serves the rooms in `oncall.rooms`: `command`, `ntfy` and `pushover`.
- * @typedef {{ isListed: boolean, services: string[], people: { name: string, methods?: string[], tested: string[] }[], findings?: Finding[] }} Reach
+ * @typedef {{ isListed: boolean, services: string[], people: Reachable[], findings?: Finding[] }} Reach
+ * @typedef {{ name: string, methods?: string[], tested: string[], testedAt?: Texts }} Reachable `testedAt` has the time for each method
  * @typedef {{ isProblem: boolean, cause: string, remedy: string }} Finding
  */
 
@@ -17,9 +18,11 @@ const splitList = (field = '') => (field ? field.split(',') : []);
 /** Resolves with nothing if the server does not say. @param {Talk} talk @param {string} room @returns {Promise<Reach | undefined>} */
 export async function fetchReach(talk, room) {
   const { fields, data } = await query(talk, ['contact', room]);
+  const times = data.filter(([word]) => word === 'reach_tested');
+  const timesOf = (/** @type {string} */ name) => Object.fromEntries(times.filter((line) => line[1] === name).map((line) => line.slice(2)));
   const people = data
     .filter(([word]) => word === 'reach')
-    .map(([, name, methods, tested]) => ({ name, methods: splitList(methods), tested: splitList(tested) }));
+    .map(([, name, methods, tested]) => ({ name, methods: splitList(methods), tested: splitList(tested), testedAt: timesOf(name) }));
   const isListed = fields?.[3] === 'listed';
   return fields && { isListed, services: splitList(fields[4]), people, findings: await fetchFindings(talk, room) };
 }
@@ -30,9 +33,12 @@ async function fetchFindings(talk, room) {
   return data.filter(([word]) => word === 'finding').map(([, level, cause, remedy]) => ({ isProblem: level !== 'warning', cause, remedy }));
 }
 
-/** Names a person's tested methods. It is empty if there are none. @param {Reach} reach @param {string} name */
+/** Names a person's tested methods, each with its date. It is empty if there are none. @param {Reach} reach @param {string} name */
 export function describeTested({ people }, name) {
-  return (people.find((person) => person.name === name)?.tested ?? []).map((method) => METHOD_NAMES[method] ?? method).join(', ');
+  const { testedAt = {} } = people.find((person) => person.name === name) ?? {};
+  return Object.entries(testedAt)
+    .map(([method, time]) => `${METHOD_NAMES[method] ?? method} on ${formatTestDate(time)}`)
+    .join(', ');
 }
 
 /** Explains why a room cannot ring phones, if it cannot. @param {Reach} [reach] */

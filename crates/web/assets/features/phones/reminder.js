@@ -1,6 +1,8 @@
 // @ts-check
-// Asks a person in a schedule once to add a phone, and reminds them in the sidebar while they are on call without one.
+// Asks a person in a schedule once to add a phone, and reminds them in the sidebar while they are on call without one. The
+// address `#/phone`, to which `@pager` links, opens the guide.
 
+import { viewIn } from '../../connection/wire.js';
 import { $ } from '../../widgets/dom.js';
 import { openPhoneGuide } from './guide.js';
 import { lacksPhone } from './reach.js';
@@ -17,6 +19,10 @@ export function setUpPhoneReminder(talk, acts) {
     openPhoneGuide(talk);
   };
   return function draw() {
+    if (talk.isIn && viewIn(location.hash)[0] === 'phone') {
+      history.replaceState({ of: talk.me }, '', location.pathname);
+      openPhoneGuide(talk);
+    }
     const lacking = talk.schedule.inUse.filter(([, { reach }]) => lacksPhone(reach, talk.me));
     // A page needs the space, and one question at a time is enough.
     const isCrowded = !$('incidents').hidden || Boolean($('notifyoffer'));

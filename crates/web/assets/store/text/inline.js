@@ -15,9 +15,11 @@ import { CJK_PUNCTUATION, UNSPACED } from './scripts.js';
 const WORD_START = String.raw`(?<=^|[\s,([{"'${CJK_PUNCTUATION}])`;
 /** A link to one of this cluster's messages that names no site, such as `/#ops/61`. */
 const MESSAGE_LINK = String.raw`/#[^\s/\x60]{1,200}/\d{1,15}(?![\p{L}\p{N}/])`;
+/** The link with which `@pager` asks for a test of the reader's phone. */
+const PHONE_LINK = '/#/phone';
 /** What can begin markup. */
 const SIGN = new RegExp(
-  String.raw`[\x60*_~[]|[hH][tT]{2}[pP][sS]?://|${WORD_START}(?:[wW]{3}\.|${MESSAGE_LINK}|#[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*)|${ALERT_STATE.source}`,
+  String.raw`[\x60*_~[]|[hH][tT]{2}[pP][sS]?://|${WORD_START}(?:[wW]{3}\.|${MESSAGE_LINK}|${PHONE_LINK}(?![\p{L}\p{N}/])|#[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*)|${ALERT_STATE.source}`,
   'gu',
 );
 /** Korean has spaces before its words, but attaches particles to their ends. */
@@ -106,6 +108,7 @@ function readRoom(word) {
 /** @param {string} word @returns {Markup} */
 function readLinkWithoutSite(word) {
   const address = word.slice(1);
+  if (word === PHONE_LINK) return { length: word.length, part: { tag: 'a', link: address, inside: [hidden('/'), address] } };
   const link = addressOf(nameIn(address), messageIn(address));
   const isValid = nameIn(address) && messageIn(address) && unturned(word) === word;
   return { length: word.length, part: isValid ? { tag: 'a', link, inside: [hidden('/'), address] } : undefined };
