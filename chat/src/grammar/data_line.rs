@@ -49,6 +49,8 @@ pub enum DataLine<'a> {
     Callable { room: &'a str, on_call: &'a str },
     /// For `oncall`: an override that has not ended.
     Override { name: &'a str, from: Millis, until: Millis },
+    /// For `oncall`: follows an override, with a part of it that does not count because its person is absent.
+    OverrideVoided { from: Millis, until: Millis },
     /// For `oncall`: the next account in the order of paging, with its number of Web Push subscriptions.
     OnCall { name: &'a str, subscriptions: u64 },
     /// For `oncall`: the maintenance in progress, and the member that set its end.
@@ -85,6 +87,8 @@ pub enum DataLine<'a> {
     IncidentDetails { id: MessageId, acknowledged: Acknowledgement, paged: &'a str, page: PageFields<'a> },
     /// For `incidents`: follows the details of an incident that has a severity.
     IncidentSeverity { id: MessageId, word: &'a str, rank: u64 },
+    /// For `incidents` and `cards`: the entry that last brought the incident an alert or a severity that an earlier answer would not cover.
+    IncidentGrown { id: MessageId, at: MessageId },
     /// For `cards`: an incident. The lines up to the next card belong to it.
     Card {
         id: MessageId,
@@ -138,6 +142,8 @@ pub enum DataLine<'a> {
     Device { id: &'a str, used: Option<Millis>, words: Vec<&'a str>, label: &'a str },
     /// For `contact` with a room: the methods by which that room can page a person, and those that are tested.
     Reach { name: &'a str, methods: Vec<&'a str>, tested: Vec<&'a str> },
+    /// For `contact` with a room: follows a person's line, with the time of the last tap for each of their tested methods.
+    ReachTested { name: &'a str, method: &'a str, time: Millis },
     /// For a room's verdict: a `problem` or a `warning`, and what to do about it.
     Finding { level: &'a str, cause: &'a str, remedy: &'a str },
     /// For `contact|qr`: one row of the code, with `1` for a dark module and `0` for a light one.
@@ -241,6 +247,7 @@ lines! { DataLine {
     "notify" Level { chat, level, mentions, newest },
     "rotation" Rotation { names: Commas, shift, start, escalate, ack_timeout },
     "override" Override { name, from, until },
+    "override_voided" OverrideVoided { from, until },
     "oncall" OnCall { name, subscriptions },
     "then" Then { after, targets: Commas },
     "skipped" Skipped { target, name, cause },
@@ -263,6 +270,7 @@ lines! { DataLine {
     "incident" Incident { id, room, is_acknowledged: Acknowledged, account, text: Rest },
     "incident_details" IncidentDetails { id, acknowledged, paged, page },
     "incident_severity" IncidentSeverity { id, word, rank },
+    "incident_grown" IncidentGrown { id, at },
     "card" Card { id, room, from, triggered, severity, rank, firing, traits: Spaces },
     "card_snooze" CardSnooze { by, until },
     "card_due" CardDue { only, round: Spaces },
@@ -281,6 +289,7 @@ lines! { DataLine {
     "contact" Contact { method, state, tested: OrEmpty, address },
     "device" Device { id, used: OrEmpty, words: Spaces, label: Rest },
     "reach" Reach { name, methods: Commas, tested: Commas },
+    "reach_tested" ReachTested { name, method, time },
     "finding" Finding { level, cause, remedy },
     "qr" Qr { modules },
     "code" Code { code, text: Rest },
@@ -457,6 +466,7 @@ mod tests {
                 "override|bob|1970-01-01T00:00:00.000Z|TIME",
                 DataLine::Override { name: "bob", from: Millis(0), until: time },
             ),
+            ("override_voided|TIME|TIME", DataLine::OverrideVoided { from: time, until: time }),
             ("oncall|bob|2", DataLine::OnCall { name: "bob", subscriptions: 2 }),
             ("maintenance|bob|TIME", DataLine::Maintenance { by: "bob", until: time }),
             ("hours|mon 09:00-17:00[UTC]|-", DataLine::Hours { hours: "mon 09:00-17:00[UTC]", next_change: None }),
@@ -494,6 +504,7 @@ mod tests {
                 "incident_details|7|TIME|bob|failed|a|b",
                 DataLine::IncidentDetails { id, acknowledged: Acknowledgement::Until(time), paged: "bob", page },
             ),
+            ("incident_grown|7|9", DataLine::IncidentGrown { id, at: MessageId(9) }),
             (
                 "heartbeat|backup|2h|TIME|up",
                 DataLine::Heartbeat { job: "backup", timeout: "2h", reported: time, is_up: true },
@@ -502,6 +513,7 @@ mod tests {
                 "heartbeat|backup|2h|TIME|down",
                 DataLine::Heartbeat { job: "backup", timeout: "2h", reported: time, is_up: false },
             ),
+            ("reach_tested|bob|ntfy|TIME", DataLine::ReachTested { name: "bob", method: "ntfy", time }),
             ("picture|bob|9f86", DataLine::Picture { name: "bob", hash: "9f86" }),
             ("status|bob|-|a|b", DataLine::Status { name: "bob", until: None, text: "a|b" }),
             ("status|bob|TIME|out", DataLine::Status { name: "bob", until: Some(time), text: "out" }),

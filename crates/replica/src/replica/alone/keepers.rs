@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use chat::RetryCode;
 
-use super::{KeptId, Refusal};
+use super::journal::Refusal;
+use super::messages::KeptId;
 use crate::replica::delivery::Clients;
 use crate::replica::requests::refusals::retry;
 use crate::session::messages::{SessionId, Slot};

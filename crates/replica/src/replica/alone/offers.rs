@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use chat::{KeptEntry, Millis};
 use plainsong_consensus::ReplicaId;
 
-use super::journal::KeptId;
+use super::messages::KeptId;
 use crate::replica::context::Context;
 
 /// The pause after all peers have failed.

@@ -4,19 +4,11 @@ use std::collections::VecDeque;
 
 use chat::{Command, KeptEntry, PhoneEntry};
 
-use super::Cx;
-use super::journal::KeptId;
+use super::context::{Cx, Source};
+use super::messages::KeptId;
 
 /// The most entries in flight. If one of them is refused, all are written again later, which is safe because each counts only once.
 const WINDOW: usize = 32;
-
-/// Whose entries they are.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Source {
-    Own,
-    /// Those of the offer with this number.
-    Peer(u64),
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Progress {

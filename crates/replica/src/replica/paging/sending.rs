@@ -105,7 +105,7 @@ impl Pager {
                 let by_name = |name: &MessageId| Step { incident: *name, version: 0 };
                 let steps = match &confirmed.summary.alone {
                     Some(alone) => alone.names.iter().map(by_name).collect(),
-                    None => confirmed.steps.clone(),
+                    None => confirmed.covered_steps(),
                 };
                 let named = PhonePage {
                     as_of: confirmed.summary.as_of,
