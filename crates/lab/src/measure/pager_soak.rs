@@ -101,8 +101,14 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
         )
     });
     let outages = outages?;
-    let mut tally = tally::count(&alerts, &tally::read_incidents(&cluster, &ROOMS)?, &pages, &outages.all);
-    tally.add_script(&sent, &tally::read_incidents(&cluster, &[script::ROOM])?, &pages, &outages.of_ntfy);
+    let mut tally =
+        tally::count(&alerts, &tally::read_incidents(&cluster, &ROOMS, &outages.of_majority)?, &pages, &outages.all);
+    tally.add_script(
+        &sent,
+        &tally::read_incidents(&cluster, &[script::ROOM], &outages.of_majority)?,
+        &pages,
+        &outages.of_ntfy,
+    );
     println!("pager_soak|seed={seed}|alerts={}|faults={}|{tally}", args.alerts, args.faults);
     ensure!(tally.is_clean(), "the pager has failed; the replicas' files are in {}", cluster.keep_files().display());
     Ok(())

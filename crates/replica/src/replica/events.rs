@@ -12,7 +12,7 @@ use plainsong_consensus::{
 };
 
 use crate::replica::alone::draft::{DraftJob, DraftResult};
-use crate::replica::alone::{KeptAction, KeptEvent};
+use crate::replica::alone::messages::{KeptAction, KeptEvent};
 use crate::replica::cluster::members::MemberDirectory;
 use crate::replica::cluster::operator_changes;
 use crate::replica::fair_use::user::User;

@@ -59,6 +59,7 @@ pub struct Outages {
     /// Those without ntfy or the majority.
     pub all: Vec<Range<u64>>,
     pub of_ntfy: Vec<Range<u64>>,
+    pub of_majority: Vec<Range<u64>>,
 }
 
 pub fn inject(plan: &[Fault], cluster: &mut Cluster, ntfy: &mut Program) -> anyhow::Result<Outages> {
@@ -84,12 +85,14 @@ pub fn inject(plan: &[Fault], cluster: &mut Cluster, ntfy: &mut Program) -> anyh
                 ntfy.start()?;
             }
         }
-        if let Victim::Majority | Victim::Ntfy = victim {
-            outages.all.push(began..now());
-        }
-        if let Victim::Ntfy = victim {
-            outages.of_ntfy.push(began..now());
-        }
+        let own = match victim {
+            Victim::Ntfy => &mut outages.of_ntfy,
+            Victim::Majority => &mut outages.of_majority,
+            Victim::Follower | Victim::Leader => continue,
+        };
+        let outage = began..now();
+        own.push(outage.clone());
+        outages.all.push(outage);
     }
     Ok(outages)
 }

@@ -35,12 +35,16 @@ pub struct Page {
 }
 
 impl Page {
-    /// A page that was sent alone has no ids. It covers the incidents of its room that were acknowledged when it was tapped.
+    /// A page that was sent alone has no ids. It covers the incidents of its room that were acknowledged when it was tapped, or when the
+    /// majority returned after that.
     pub fn covers(&self, incident: &Incident) -> bool {
         if !self.named.names_alerts() {
             return self.named.incidents.iter().any(|ids| (ids.from..=ids.to).contains(&incident.id));
         }
-        let is_its_answer = |(tapped, answer): (u64, u64)| tapped.abs_diff(answer) <= TAP_MILLIS_MAX;
+        let is_its_answer = |(tapped, answer): (u64, u64)| {
+            tapped.abs_diff(answer) <= TAP_MILLIS_MAX
+                || incident.kept_during.as_ref().is_some_and(|outage| outage.contains(&tapped) && tapped < answer)
+        };
         self.text.contains(&incident.room) && self.tapped.zip(incident.acknowledged).is_some_and(is_its_answer)
     }
 }

@@ -12,6 +12,7 @@
 //!
 //! An *echo* is a further incident of an alert, which a late peer has caused. If the rule fires again meanwhile, Alertmanager takes the echo
 //! for its notification, and the page may come a minute later. The number of echoes is printed too, and is no failure.
+//! Neither is an echo that a replica has kept during an outage.
 
 use std::fmt;
 use std::ops::Range;
@@ -29,6 +30,8 @@ use crate::times::Times;
 
 const RECOVERY_MAX: Duration = Duration::from_secs(15);
 const ALONE_MAX: Duration = Duration::from_secs(45);
+/// How long after the majority's return a kept alert is in the log.
+const LOGGED_MAX: Duration = Duration::from_secs(5);
 const ECHO_WAIT: Duration = Duration::from_secs(60);
 const NAMES: [&str; 7] = ["lost", "late", "revived", "false_resolves", "lost_taps", "lost_once", "late_once"];
 
@@ -40,6 +43,8 @@ pub struct Incident {
     triggered: Option<u64>,
     pub acknowledged: Option<u64>,
     resolved: Option<u64>,
+    /// The outage at whose end it was logged.
+    pub kept_during: Option<Range<u64>>,
 }
 
 impl Incident {
@@ -101,7 +106,7 @@ impl fmt::Display for Tally {
 }
 
 /// Returns all incidents of these rooms, oldest first.
-pub fn read_incidents(cluster: &Cluster, rooms: &[&str]) -> anyhow::Result<Vec<Incident>> {
+pub fn read_incidents(cluster: &Cluster, rooms: &[&str], outages: &[Range<u64>]) -> anyhow::Result<Vec<Incident>> {
     let mut client = LineClient::visit(cluster.address(cluster.await_leader()?), ROTATION[0], ANSWER_WAIT)?;
     let mut lines = Vec::new();
     for room in rooms {
@@ -118,6 +123,9 @@ pub fn read_incidents(cluster: &Cluster, rooms: &[&str]) -> anyhow::Result<Vec<I
         let fields = Vec::from_iter(line.split('|'));
         let [triggered, acknowledged, resolved] = [5, 6, 8].map(|at| Millis::parse(fields[at]).map(|time| time.0));
         let alert = number_in(&line).with_context(|| format!("no alert has caused {line}"))?;
+        let is_at_end = |outage: &Range<u64>| {
+            triggered.is_some_and(|time| Duration::from_millis(time.abs_diff(outage.end)) < LOGGED_MAX)
+        };
         incidents.push(Incident {
             id: MessageId(fields[1].parse()?),
             room: fields[2].to_owned(),
@@ -125,6 +133,7 @@ pub fn read_incidents(cluster: &Cluster, rooms: &[&str]) -> anyhow::Result<Vec<I
             triggered,
             acknowledged,
             resolved,
+            kept_during: outages.iter().find(|outage| is_at_end(outage)).cloned(),
         });
     }
     incidents.sort_by_key(|incident| incident.id);
@@ -139,6 +148,9 @@ pub fn count(alerts: &[Alert], incidents: &[Incident], pages: &[Page], outages: 
         let (own, echoes): (Vec<_>, Vec<_>) = of_rule()
             .filter(|incident| incident.alert == number || incident.overlaps(alert))
             .partition(|incident| incident.overlaps(alert));
+        tally.echoes += echoes.len();
+        // Alertmanager sends no recovery for a notification that it has failed to deliver.
+        let echoes = Vec::from_iter(echoes.into_iter().filter(|echo| echo.kept_during.is_none()));
         let rang_in_vain = |echo: &&Incident| {
             pages.iter().any(|page| page.covers(echo))
                 && !echo.has_outlasted_outage(outages)
@@ -160,7 +172,6 @@ pub fn count(alerts: &[Alert], incidents: &[Incident], pages: &[Page], outages: 
             }),
             pages().filter_map(|page| page.tapped).min().is_some_and(is_tap_lost),
         ];
-        tally.echoes += echoes.len();
         for kind in (0..failures.len()).filter(|kind| failures[*kind]) {
             tally.counts[kind] += 1;
             println!(

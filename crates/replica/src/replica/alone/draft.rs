@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::{Answer, DraftChange, DraftEntry, DraftScope, Drafted, FIRST_DRAFT_INDEX, KeptEntry, Millis, Query};
+use chat::{Answer, DraftChange, DraftEntry, DraftScope, Drafted, FIRST_DRAFT_INDEX, Millis, Query, Quota};
 use plainsong_consensus::{ReplicaId, Term};
 
-use super::journal::BYTES_MAX;
-use crate::replica::context::Context;
-use crate::replica::requests::TaskRequest;
+use super::messages::KEPT_BYTES_MAX;
+use crate::replica::requests::task_request::TaskRequest;
 
 /// A draft has everything that was ever kept during it. At this size, it begins again from what is still kept.
-const DRAFT_BYTES_MAX: usize = 3 * BYTES_MAX;
+const DRAFT_BYTES_MAX: usize = 3 * KEPT_BYTES_MAX;
 /// What an entry adds to that besides its text.
 const ENTRY_BYTES: usize = 512;
 /// How long a leader waits for the pages and taps that a replica has announced.
@@ -94,43 +93,16 @@ impl Draft {
     pub fn holds_up_leader(&self, since: Instant, now: Instant) -> bool {
         !self.is_open() && self.expected.values().any(|announced| now < since.max(*announced) + EXPECTED_MAX)
     }
-}
 
-impl Context {
-    /// Returns the term in which this replica pages: that of its leadership, or while it is alone, one that no leader has.
-    pub fn paging_term(&self) -> Option<Term> {
-        if self.draft.is_open() {
-            return Some(Term(u64::MAX - self.draft.scopes));
-        }
-        self.is_active_leader().then(|| self.node.status().term)
+    /// Returns a term that no leader has, if the draft is open.
+    pub(super) fn term(&self) -> Option<Term> {
+        self.is_open().then_some(Term(u64::MAX - self.scopes))
     }
 
-    pub fn open_draft(&mut self, scope: DraftScope, kept: Vec<KeptEntry>) {
-        self.draft.set_scope(scope);
-        if scope.has_restarted {
-            let first = kept.iter().map(KeptEntry::time).fold(Millis(self.agreed_time()), Millis::min);
-            self.add_to_draft(None, DraftChange::Restarted, first);
-        }
-        for entry in kept {
-            self.change_draft(None, DraftChange::Kept(entry));
-        }
-    }
-
-    /// Does nothing unless a draft is open. A kept entry counts as of its own time, unless the clock was set back.
-    pub fn change_draft(&mut self, request: Option<TaskRequest>, change: DraftChange) {
-        let now = Millis(self.agreed_time());
-        let time = if let DraftChange::Kept(entry) = &change { entry.time().min(now) } else { now };
-        if self.draft.is_open() {
-            self.add_to_draft(request, change, time);
-        }
-    }
-
-    fn add_to_draft(&mut self, request: Option<TaskRequest>, change: DraftChange, time: Millis) {
-        let draft = &mut self.draft;
-        draft.bytes += ENTRY_BYTES + if let DraftChange::Kept(entry) = &change { entry.to_string().len() } else { 0 };
-        let entry = DraftEntry { index: FIRST_DRAFT_INDEX + draft.entries, time, quota: self.settings.quota, change };
-        draft.entries += 1;
-        draft.jobs.push(DraftJob::Change(request, Box::new(entry)));
-        self.needs_turn = true;
+    pub(super) fn add(&mut self, request: Option<TaskRequest>, change: DraftChange, time: Millis, quota: Quota) {
+        self.bytes += ENTRY_BYTES + if let DraftChange::Kept(entry) = &change { entry.to_string().len() } else { 0 };
+        let entry = DraftEntry { index: FIRST_DRAFT_INDEX + self.entries, time, quota, change };
+        self.entries += 1;
+        self.jobs.push(DraftJob::Change(request, Box::new(entry)));
     }
 }

@@ -7,16 +7,14 @@ use chat::{Gap, KeptAlert, KeptEntry, Millis, Urgency};
 use plainsong_consensus::{Member, ReplicaId};
 
 use super::context::ALONE_AFTER;
-use super::messages::{KeptAction, KeptId};
+use super::messages::{KEPT_BYTES_MAX, KeptAction, KeptId};
 
 /// The limits on the alerts of all senders. They are fewer than the idempotency keys that the state remembers for one.
 const ALERTS: Size = Size { count: 1_000, bytes: 4 << 20 };
 /// The share of one sender in one room.
 const SHARE: Size = Size { count: ALERTS.count / 4, bytes: ALERTS.bytes / 4 };
 /// The limits on pages and taps, of which the oldest give way.
-const OTHERS: Size = Size { count: 2_000, bytes: 2 << 20 };
-/// The size of a full journal.
-pub const BYTES_MAX: usize = ALERTS.bytes + OTHERS.bytes;
+const OTHERS: Size = Size { count: 2_000, bytes: KEPT_BYTES_MAX - ALERTS.bytes };
 /// An entry that the cluster has not taken for this long is dropped.
 const AGE_MAX: Duration = Duration::from_hours(7 * 24);
 /// After a start, the peers get at least this long to appear.

@@ -3,6 +3,9 @@
 use chat::{KeptEntry, Millis};
 use plainsong_consensus::ReplicaId;
 
+/// The size of all entries that a replica may keep.
+pub const KEPT_BYTES_MAX: usize = 6 << 20;
+
 /// The name of an entry's file. Names are unique among all replicas, and sort in the order of the entries.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct KeptId(pub String);

@@ -8,7 +8,7 @@ pub mod metrics;
 pub(crate) mod prefetches;
 pub(super) mod read_queue;
 pub(super) mod refusals;
-mod task_request;
+pub(super) mod task_request;
 mod urgent;
 pub(super) mod window;
 pub(super) mod write_queue;

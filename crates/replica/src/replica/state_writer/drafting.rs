@@ -3,7 +3,7 @@
 use chat::DraftEntry;
 use plainsong_consensus::Entry;
 
-use super::StateBackend;
+use super::backend::StateBackend;
 use crate::replica::alone::draft::{DraftJob, DraftResult};
 
 #[derive(Debug, Default)]

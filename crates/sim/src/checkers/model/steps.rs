@@ -88,6 +88,7 @@ fn describe_failure(method: &str, failure: &str) -> String {
         "invalid-token" => format!("the operator's {service} token is missing or invalid"),
         "certificate" => format!("the {service} certificate is not trusted"),
         "reserved" => format!("the rest of today's {service} quota is kept for new incidents"),
+        "terms" => format!("the operator's {service} account has not accepted the new terms of service"),
         _ => panic!("no simulated service fails with {failure}"),
     }
 }

@@ -89,7 +89,9 @@ fn an_answer_that_has_waited_reads_its_incidents_again_and_keeps_its_key() {
 fn an_answer_that_has_waited_leaves_out_a_group_with_another_alert_until_it_is_repeated() {
     let mut alice = with_two_warnings();
     alice.receives(&Event::Chats(vec![listed("#ops", 800, 800, 0)]));
-    alice.types("");
+    for _ in alice.types("") {
+        alice.is_answered(OkLine::Later("notify"));
+    }
     assert_eq!(alice.types("/resolve 1 2\r"), ["resolve|1,2"]);
     let final_line = FinalLine::new(chat::Reply::retry(chat::RetryCode::Unknown, "lost"));
     alice.receives(&Event::Reply(Reply { data: Vec::new(), key: None, final_line }));

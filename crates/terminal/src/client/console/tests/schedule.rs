@@ -140,6 +140,7 @@ fn the_schedule_marks_a_voided_override_and_dates_each_test() {
     let data = [format!("override|bob|{period}"), format!("override_voided|{period}"), "oncall|bob|0".to_owned()];
     let shown = alice.receives_reply(&data.each_ref().map(String::as_str), OkLine::Later("oncall|#ops|-"));
     assert!(shown.contains("voided by an absence from Tue 2027-01-12 23:00 until"), "{shown}");
+    assert_eq!(alice.types(""), ["contact|#ops"]);
     let data = ["reach|bob|ntfy|ntfy", "reach_tested|bob|ntfy|2026-12-01T23:30:00.000Z"];
     let shown = alice.receives_reply(&data, OkLine::Later("contact|#ops|listed|ntfy"));
     assert!(shown.contains("tested: bob (ntfy on 2026-12-02)"), "{shown}");
