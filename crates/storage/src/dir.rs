@@ -11,6 +11,7 @@
 //! data/3/outgoing.db    a snapshot for a replica that lacks compacted entries (.part while it is made)
 //! data/3/incoming.db    a fetched snapshot that will become state.db (.part and .as while it is fetched)
 //! data/3/forgotten      the newest `forget` entry that this directory has carried out
+//! data/3/lineage        the clusters that a recovery has replaced
 //! data/3/backed-up      where the newest backup is (and `suspect`, an entry that it has found damaged)
 //! data/3/restoring      the backup from which an unfinished `apply --restore` has filled this directory
 //! data/3/rewrite.part   a database while it is rewritten without removed content
@@ -30,7 +31,7 @@ use plainsong_consensus::{Boot, ReplicaId};
 use plainsong_platform::disk;
 
 use super::error::StorageError;
-use super::{base_state, db, log, scratch, set_aside};
+use super::{base_state, db, lineage, log, scratch, set_aside};
 
 /// The files that belong to one incarnation of a replica, and are set aside together.
 ///
@@ -41,6 +42,9 @@ const INCARNATION_FILES: [&str; 7] =
 
 /// The files that do not depend on the data.
 const OF_THE_HOST: [&str; 3] = [LOCK, "addresses", "reserve"];
+
+/// The folder with the alerts that a replica could not store in the log.
+pub const KEPT_FOLDER: &str = "kept";
 
 /// The files of the state, which can be derived again from the log.
 const STATE: [&str; 3] = ["state.db", "state.db-wal", "state.db-shm"];
@@ -101,12 +105,23 @@ impl DataDir {
     /// Like [`Self::set_aside`], but also moves the attached files and all else that belongs to the data, which another cluster would
     /// delete or misread. Returns `None` if there is nothing to move.
     pub fn set_aside_all(&mut self, reason: &str) -> Result<Option<PathBuf>, StorageError> {
+        self.set_aside_except(&[], reason)
+    }
+
+    /// Like [`Self::set_aside_all`], for a replica that is to join the successor of its cluster. The alerts that it has kept stay, because
+    /// they are still to enter the log.
+    pub fn set_aside_succeeded(&mut self) -> Result<Option<PathBuf>, StorageError> {
+        self.set_aside_except(&[KEPT_FOLDER, lineage::FILE], "succeeded")
+    }
+
+    fn set_aside_except(&mut self, staying: &[&str], reason: &str) -> Result<Option<PathBuf>, StorageError> {
         super::state::forget_index(&self.path);
         let mut names = Vec::new();
         for entry in fs::read_dir(&self.path).map_err(StorageError::io("read", &self.path))? {
             names.extend(entry.map_err(StorageError::io("read", &self.path))?.file_name().into_string());
         }
         names.retain(|name| !OF_THE_HOST.contains(&name.as_str()) && !name.starts_with(set_aside::PREFIX));
+        names.retain(|name| !staying.contains(&name.as_str()));
         if names.is_empty() {
             return Ok(None);
         }

@@ -38,6 +38,7 @@ mod dir;
 mod error;
 mod files;
 mod forget;
+mod lineage;
 mod log;
 mod number;
 mod replay;
@@ -68,10 +69,11 @@ pub use backup::{
 pub use base_state::{BaseState, ShouldStop, StateSource};
 pub use current_state::CurrentState;
 pub use db::WalCopier;
-pub use dir::{DataDir, restrict_to_owner};
+pub use dir::{DataDir, KEPT_FOLDER, restrict_to_owner};
 pub use error::StorageError;
 pub use files::{FileStore, PartialFile};
 pub use forget::{ForgetStep, forget, forgotten_up_to, space_to_forget};
+pub use lineage::{read_lineage, write_lineage};
 #[doc(hidden)]
 pub use log::LogRow;
 pub use log::{LogOwner, LogReader, LogStore, ScrubProgress};

@@ -3,7 +3,7 @@
 //! ```text
 //! dialer:   hello|2|data|plainsong|2|<introduction>|<nonce>
 //! acceptor: nonce|<nonce>                                                 or  refuse|text
-//! dialer:   proof|<proof>
+//! dialer:   proof|<proof>                                                 or  proof|<succession>|<proof>
 //! acceptor: hello|2|data|plainsong|1|<introduction>|<nonce>|<proof>       or  refuse|TWIN|text|<proof>
 //! ```
 //!
@@ -64,7 +64,7 @@ variants!(LinkKind {
 
 /// The first word of a refusal that ends the refused process, because another one runs under its id.
 pub const DUPLICATE_ID: &str = "TWIN|";
-/// The first word of a refusal that ends the refused process, because its replica was removed from the cluster.
+/// The first word of a refusal that ends the refused process, because its replica was removed, or its cluster is succeeded.
 pub const REMOVED: &str = "REMOVED|";
 /// The first word of a refusal that only asks for TLS. It needs no proof, because a forged one does no harm.
 pub const ENCRYPT: &str = "ENCRYPT|";
@@ -131,6 +131,9 @@ pub enum LinkRefusal {
     DuplicateId(ReplicaId),
     #[error("{REMOVED}replica {0} was removed from this cluster")]
     Removed(Member),
+    /// It has the refuser's succession, which [`super::succession`] explains.
+    #[error("{REMOVED}a recovery has replaced its cluster|{0}")]
+    Succeeded(String),
     #[error("{ENCRYPT}this replica accepts only encrypted connections: run the same release on both")]
     Plain,
     #[error(
@@ -152,7 +155,7 @@ pub enum LinkRefusal {
 impl LinkRefusal {
     /// Returns whether this refusal requires the refused process to exit.
     pub fn is_fatal(&self) -> bool {
-        matches!(self, Self::DuplicateId(_) | Self::Removed(_))
+        matches!(self, Self::DuplicateId(_) | Self::Removed(_) | Self::Succeeded(_))
     }
 
     /// Prints the refusal for the other side, without LF. One that makes the refused process exit is authenticated with the cluster's

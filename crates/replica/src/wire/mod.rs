@@ -37,6 +37,7 @@ mod lines;
 pub mod operator;
 pub mod operator_reply;
 pub mod paging;
+pub mod succession;
 #[cfg(test)]
 #[path = "../../../testkit/src/wire.rs"]
 pub mod testkit;

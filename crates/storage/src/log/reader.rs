@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use plainsong_consensus::{
-    Base, Body, Boot, ClusterId, Entry, Founding, FoundingState, HardState, Index, Member, Term,
+    Base, Body, Boot, ClusterId, Entry, Founding, FoundingState, HardState, Index, Member, Recovered, Term,
 };
 use rusqlite::Connection;
 
@@ -246,6 +246,11 @@ impl LogReader {
 
     /// Checks all that a start reads: the newest entries, those that name the voters, and the small tables.
     pub fn check_start(&self) -> Result<(), StorageError> {
+        self.recovered().map(drop)
+    }
+
+    /// Returns what a start would read, without counting one. `Recovered::applied` is 0, because only the state knows it.
+    pub fn recovered(&self) -> Result<Recovered, StorageError> {
         self.in_read_transaction(|conn, _| check_start(conn))
     }
 
@@ -283,9 +288,9 @@ fn last_older(conn: &Connection, age: Duration, base: Index, upto: Index) -> Res
     Ok(old)
 }
 
-fn check_start(conn: &Connection) -> Result<(), StorageError> {
+fn check_start(conn: &Connection) -> Result<Recovered, StorageError> {
     let meta = meta::load(conn)?.ok_or_else(|| StorageError::corrupt(meta::FILE, "it has no tables"))?;
-    recover::read(conn, &meta).map(drop)
+    recover::read(conn, &meta).map(|(recovered, _)| recovered)
 }
 
 fn inode(path: &Path) -> Option<u64> {
