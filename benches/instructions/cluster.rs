@@ -169,6 +169,7 @@ impl Host {
             paging: Default::default(),
             watchdog: None,
             is_in_container: false,
+            host_setup: Default::default(),
             cluster_room: None,
             ntfy_url: String::new(),
             formats,

@@ -165,7 +165,8 @@ impl From<ServerError> for Failure {
             | ServerError::Config(_)
             | ServerError::JoinRefused(_)
             | ServerError::OtherRelease(_)
-            | ServerError::Removed { .. } => Exit::Config,
+            | ServerError::Removed { .. }
+            | ServerError::Succeeded { .. } => Exit::Config,
             ServerError::PortTaken { .. } | ServerError::DuplicateId { .. } => Exit::Unavailable,
             ServerError::Storage(_)
             | ServerError::DiskFull

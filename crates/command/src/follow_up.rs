@@ -65,7 +65,7 @@ impl InvocationOptions {
 }
 
 /// The word, quoted for a shell if necessary.
-fn quoted(word: &str) -> String {
+pub fn quoted(word: &str) -> String {
     let is_shell_safe = |char: char| char.is_alphanumeric() || "/._-+:@%,=".contains(char);
     if !word.is_empty() && word.chars().all(is_shell_safe) {
         word.to_owned()

@@ -21,6 +21,9 @@ pub const COMPOSE_VARIABLE: &str = "PLAINSONG_IN_COMPOSE";
 pub const COMPOSE_CONFIG: &str = "packaging/settings/config.yaml";
 /// The config that a command finds in the current directory.
 const LOCAL_FILE: &str = "config.yaml";
+/// What refills and recovers a stopped replica without `plainsong apply`.
+const REFILL: &str = "rebuild --from-others -i {id}";
+const RECOVER: &str = "recover --force -i {id} --lost {lost}";
 
 /// Describes replica `id`, whose config was read from `file`. It `is_supervised` if `plainsong cluster` has started it.
 pub fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
@@ -51,6 +54,20 @@ pub fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
         Supervisor::Container => return in_container(file, id),
         Supervisor::Other => (complete(&format!("plainsong server -i {id}")), complete(&backup)),
     };
+    let uses_apply = supervisor == Supervisor::Service || record::is_applied(&path);
+    let [refill_command, recover_command] = match &origin {
+        Some((_, file)) => {
+            apply_commands(&format!("plainsong apply --config {}", output::column(&follow_up::quoted(file))))
+        }
+        None if supervisor == Supervisor::Service => apply_commands(&apply_command),
+        None if uses_apply => apply_commands(&complete("plainsong apply")),
+        None => [REFILL, RECOVER].map(|words| complete(&format!("plainsong {words}"))),
+    };
+    let start_command = match supervisor {
+        Supervisor::Service => "systemctl restart plainsong@{id}".to_owned(),
+        Supervisor::Cluster | Supervisor::Other => complete("plainsong server -i {id}"),
+        Supervisor::Demo | Supervisor::Container => String::new(),
+    };
     HostSetup {
         supervisor,
         file: output::column(
@@ -60,12 +77,25 @@ pub fn detect(file: &Path, id: u16, is_supervised: bool) -> HostSetup {
         create_command: is_built_in(file).then(|| complete(&format!("plainsong check-config --print > {LOCAL_FILE}"))),
         apply_command,
         backup_command,
+        start_command,
+        refill_command,
+        recover_command,
+        uses_apply,
     }
+}
+
+/// Returns the commands that refill and recover, given the one that applies the config.
+fn apply_commands(apply: &str) -> [String; 2] {
+    [apply.to_owned(), format!("{apply} --recover")]
 }
 
 /// The manual mounts `/backups`, because a backup in the data's volume would be lost with it.
 fn in_container(file: &Path, id: u16) -> HostSetup {
     let backup = format!("plainsong backup -i {id} --to /backups --keep 14");
+    let beside = match env::var_os(COMPOSE_VARIABLE) {
+        Some(_) => "docker compose run --rm replica{id}",
+        None => "docker run --rm -it --network host --volumes-from CONTAINER IMAGE",
+    };
     let mut setup = HostSetup {
         supervisor: Supervisor::Container,
         file: output::column(&file.file_name().unwrap_or_default().to_string_lossy()),
@@ -73,6 +103,10 @@ fn in_container(file: &Path, id: u16) -> HostSetup {
         create_command: None,
         apply_command: "docker exec CONTAINER plainsong check-config && docker restart CONTAINER".to_owned(),
         backup_command: format!("docker exec CONTAINER {backup}"),
+        start_command: String::new(),
+        refill_command: format!("{beside} {REFILL}"),
+        recover_command: format!("{beside} {RECOVER}"),
+        uses_apply: false,
     };
     if env::var_os(COMPOSE_VARIABLE).is_some() {
         setup.file = COMPOSE_CONFIG.to_owned();

@@ -100,7 +100,7 @@ impl HttpsConnector {
 
 /// Requests the `http` and `https` URLs that the operator has configured, each over a connection of its own. It follows no redirect, and its
 /// errors contain no path. The caller limits the time.
-pub(crate) struct HttpClient {
+pub struct HttpClient {
     connector: HttpsConnector,
     resolver: HostResolver,
 }

@@ -6,6 +6,7 @@ mod error;
 pub mod forget;
 mod from_config;
 pub mod host_files;
+mod lineage;
 mod listeners;
 mod log_check;
 mod ready;
@@ -54,6 +55,7 @@ use crate::actors::links::joining;
 use crate::actors::links::peer_listener;
 use crate::actors::links::peer_listener::PeerRecipients;
 use crate::actors::links::peer_stream::PeerAccess;
+use crate::actors::links::succession::ask_at_web_ports;
 use crate::actors::messages::ActionTargets;
 use crate::actors::phones::PhoneCaller;
 use crate::actors::push::Pusher;
@@ -68,10 +70,12 @@ use crate::actors::threads::watchdog::Watchdog;
 use crate::actors::threads::{compaction, store, transfer};
 use crate::actors::web::relay::Relay;
 use crate::config::{self, Config, ConfigError, CopiedFiles, ReplicaConfig, Replication};
+use crate::outbound::HttpClient;
 use crate::{acme, machine_check, memory, panics};
 use data_dir::{check_archive, open, set_aside, set_aside_state};
 pub use error::ServerError;
 use host_files::HostFiles;
+use lineage::StoredLineage;
 use listeners::{Listeners, bind};
 use reload::ConfigFile;
 
@@ -128,6 +132,8 @@ pub fn run(
     }
     let access = access(config, join.is_some())?;
     let dir = config.replica_dir(id);
+    let lineage = StoredLineage::read(&dir)?;
+    lineage.refuse_if_succeeded(id, config, &file.host_setup)?;
     if let Some(archive) = config.archive_dir(id) {
         plainsong_storage::restrict_to_owner(&archive);
     }
@@ -176,6 +182,7 @@ pub fn run(
             config,
             replica,
             access: &access,
+            lineage: &lineage,
             acme: acme.as_ref(),
             clients,
             peers,
@@ -183,7 +190,10 @@ pub fn run(
             given,
             failures,
         };
-        match open.serve(opened)? {
+        let ending = open.serve(opened)?;
+        lineage.store();
+        lineage.refuse_if_succeeded(id, config, &file.host_setup)?;
+        match ending {
             StopReason::Stopped => return Ok(()),
             StopReason::Forget => failed_turns = forget::take_turn(config, replica, failed_turns)?,
             StopReason::Restored => {
@@ -266,6 +276,7 @@ struct OpenReplica<'a> {
     config: &'a Config,
     replica: &'a ReplicaConfig,
     access: &'a PeerAccess,
+    lineage: &'a Arc<StoredLineage>,
     acme: Option<&'a AutomaticCertificate>,
     clients: Listeners,
     peers: TcpListener,
@@ -364,7 +375,8 @@ impl OpenReplica<'_> {
                 format!("replica {me}, boot {}, term {term}, committed {commit}", run.boot)
             }
         });
-        let identity = Identity { access: self.access.clone(), shared: Arc::clone(&shared) };
+        let identity =
+            Identity { access: self.access.clone(), shared: Arc::clone(&shared), lineage: self.lineage.known.clone() };
         let keep = from_config::keep(&config.log);
         let replicator = Replicator::new(
             ReplicaSettings {
@@ -385,6 +397,7 @@ impl OpenReplica<'_> {
                 ntfy_url: config.oncall.ntfy().map(|ntfy| ntfy.url).unwrap_or_default(),
                 watchdog: config.oncall.watchdog().map(|(_, interval)| interval),
                 is_in_container: crate::config::is_in_image(),
+                host_setup: Arc::clone(&self.file.host_setup),
                 cluster_room: config.oncall.cluster_room_name(),
                 formats,
                 allowed,
@@ -429,6 +442,9 @@ impl OpenReplica<'_> {
             .own_authorities()
             .inspect_err(|error| log::warn!("`tls.ca` is ignored: {error}"))
             .unwrap_or_default();
+        let client = HttpClient::from_env(authorities.clone());
+        actix_rt::spawn(ask_at_web_ports(identity.clone(), from_config::addresses(config).addresses, client));
+        actix_rt::spawn(Arc::clone(self.lineage).keep_current(Arc::clone(&shared), events()));
         let phones = (!services.is_empty())
             .then(|| PhoneCaller::start(services, web_url.clone(), authorities.clone(), events()));
         let paging_command = config.oncall.program().map(|program| PagingCommand::start(program, web_url, events()));

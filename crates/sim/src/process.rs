@@ -99,6 +99,7 @@ impl Process {
             push,
             watchdog: (!paging.rooms.is_empty()).then_some(Duration::from_micros(WATCHDOG_INTERVAL)),
             is_in_container: false,
+            host_setup: Default::default(),
             ntfy_url: paging.ntfy_url.clone(),
             cluster_room: paging.rooms.iter().find(|room| room.as_str() == crate::oncall::COMMAND_ROOMS[0]).cloned(),
             paging,

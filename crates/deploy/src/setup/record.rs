@@ -58,6 +58,11 @@ pub(crate) fn origin(file: &Path) -> Option<(String, String)> {
     Some((machine.to_owned(), path.to_owned()))
 }
 
+/// Returns whether `plainsong apply` has ever applied or installed the config `file`.
+pub(crate) fn is_applied(file: &Path) -> bool {
+    Record::read(file).is_some()
+}
+
 pub(super) fn file_key(name: &str) -> String {
     format!("{FILE_PREFIX}{name}")
 }

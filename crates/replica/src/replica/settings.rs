@@ -1,5 +1,6 @@
 //! The settings of a replica, and the time that it is given with each event.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chat::ForgetRecord;
@@ -7,6 +8,7 @@ use plainsong_consensus::{Boot, Format, Index, Member, ReplicaId};
 
 use super::maintenance::log_retention::LogRetentionLimits;
 use crate::machine;
+use crate::session::HostSetup;
 use crate::wire::operator::Addresses;
 use crate::wire::paging::PagingSetup;
 
@@ -59,6 +61,8 @@ pub struct ReplicaSettings {
     pub cluster_room: Option<chat::Name>,
     /// Whether advice must suit a container.
     pub is_in_container: bool,
+    /// The commands that the cluster's pages about itself give to the operator.
+    pub host_setup: Arc<HostSetup>,
     /// The log formats that this build can read.
     pub formats: machine::Formats,
     /// The newest log format that is allowed by the entries which the state has applied.

@@ -105,6 +105,7 @@ fn voter_with(of: u16, formats: Formats, paging: PagingSetup) -> (Replica, Now) 
         paging,
         watchdog: None,
         is_in_container: false,
+        host_setup: Default::default(),
         cluster_room: None,
         ntfy_url: String::new(),
         formats,

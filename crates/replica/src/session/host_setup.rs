@@ -14,6 +14,32 @@ pub struct HostSetup {
     pub apply_command: String,
     /// The command that takes backups.
     pub backup_command: String,
+    /// The command that starts the replica `{id}`. It is empty if a container or the demo does that.
+    pub start_command: String,
+    /// The command that sets aside what the replica `{id}` has from before a recovery.
+    pub refill_command: String,
+    /// The command that makes a new cluster of the replica `{id}`, without the replicas `{lost}`.
+    pub recover_command: String,
+    /// Whether those two are `plainsong apply`, which is run where the config is kept, and stops and starts replicas by itself.
+    pub uses_apply: bool,
+}
+
+impl HostSetup {
+    /// Returns the command that starts a replica, if there is one.
+    pub fn start(&self, id: u16) -> Option<String> {
+        (!self.start_command.is_empty()).then(|| self.start_command.replace("{id}", &id.to_string()))
+    }
+
+    /// Returns the command that lets a replica of a succeeded cluster join the successor.
+    pub fn refill(&self, id: u16) -> String {
+        self.refill_command.replace("{id}", &id.to_string())
+    }
+
+    /// Returns the command that makes a new cluster of the replica `id`, without the `lost` ones.
+    pub fn recover(&self, id: u16, lost: &[u16]) -> String {
+        let lost = Vec::from_iter(lost.iter().map(u16::to_string)).join(",");
+        self.recover_command.replace("{id}", &id.to_string()).replace("{lost}", &lost)
+    }
 }
 
 /// What has started a replica.

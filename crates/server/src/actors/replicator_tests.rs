@@ -73,6 +73,7 @@ fn prepare(dir: &Path) -> Prepared {
         paging: Default::default(),
         watchdog: None,
         is_in_container: false,
+        host_setup: Default::default(),
         cluster_room: None,
         ntfy_url: String::new(),
         formats: Formats::RELEASED,

@@ -52,5 +52,5 @@ pub fn job_listener(arbiter: &ArbiterHandle) -> (Recipient<JobEnded>, UnboundedR
 pub fn identity(id: u16, config: &Config, secret: &str, directory: MemberDirectory) -> Identity {
     let shared = Arc::new(Shared::new(hello(id, id).who));
     shared.directory.send_replace(directory);
-    Identity { access: PeerAccess::new(config, secret), shared }
+    Identity { access: PeerAccess::new(config, secret), shared, lineage: Default::default() }
 }

@@ -366,6 +366,12 @@ impl Limits {
     pub fn idle(&self) -> Option<Duration> {
         (self.idle_seconds > 0).then(|| Duration::from_secs(self.idle_seconds.into()))
     }
+
+    /// Returns the age at which messages expire, or `None` if they never do.
+    #[must_use]
+    pub fn retention(&self) -> Option<Duration> {
+        (self.retention_days > 0).then(|| Duration::from_hours(24 * u64::from(self.retention_days)))
+    }
 }
 
 impl Config {

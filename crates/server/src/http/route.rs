@@ -44,6 +44,8 @@ pub enum Route {
     PagingHealth,
     /// Report the metrics for Prometheus.
     Metrics,
+    /// Tell another replica which clusters this one's has replaced, and learn the same of it.
+    Succession,
 }
 
 impl Route {
@@ -60,9 +62,13 @@ impl Route {
             | Self::Calendar(_)
             | Self::Picture(_)
             | Self::FileOf(_) => true,
-            Self::File(_) | Self::FileLimit | Self::Preflight | Self::Health | Self::PagingHealth | Self::Metrics => {
-                false
-            }
+            Self::File(_)
+            | Self::FileLimit
+            | Self::Preflight
+            | Self::Health
+            | Self::PagingHealth
+            | Self::Metrics
+            | Self::Succession => false,
         }
     }
 
@@ -90,6 +96,7 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
         ["", "health"] => (Route::Health, "GET, HEAD"),
         ["", "health", "paging"] => (Route::PagingHealth, "GET, HEAD"),
         ["", "metrics"] => (Route::Metrics, "GET, HEAD"),
+        ["", "cluster", "succession"] => (Route::Succession, "POST"),
         ["", "files"] => (Route::FileLimit, "GET, HEAD"),
         ["", "files", id] => (Route::FileOf(id_in(id).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
         // `ops` is the room `#ops`, and so is `%23ops`.

@@ -3,6 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
+use plainsong_consensus::ClusterId;
 use plainsong_storage::StorageError;
 
 /// Why a replica does not run, or has stopped.
@@ -28,6 +29,14 @@ pub enum ServerError {
         dir.display()
     )]
     Removed { id: u16, dir: PathBuf },
+    /// `refill` is a command, and `lost` the option of `recover` that names the other replicas.
+    #[error(
+        "replica {id} has stopped, because a recovery has replaced its cluster with the cluster {successor}; nothing was deleted\n\
+         to set its data aside, so that it can join that cluster, run `{refill}`\n\
+         if the recovery was a mistake, stop all replicas of that cluster, run `plainsong recover --force -i {id}{lost}`, and start this \
+         replica: the others then stop in the same way, and what only they have leaves the chat"
+    )]
+    Succeeded { id: u16, successor: ClusterId, refill: String, lost: String },
     #[error("another process already runs as replica {0} of this cluster: stop it, or use another id for this one")]
     DuplicateId(u16),
     /// The disk has failed, or the data directory is damaged, is locked or belongs to another replica.

@@ -216,7 +216,7 @@ impl OpenReplica<'_> {
                 settings,
                 session_factory,
                 replicator.clone().recipient(),
-                shared.directory.subscribe(),
+                identity.clone(),
                 certificates,
                 files,
                 Rc::clone(&relay),

@@ -6,6 +6,7 @@ use chat::Name;
 use plainsong_consensus::{Index, ReplicaId};
 
 use super::condition;
+use super::foreign::LeftBehind;
 use super::peers::Peers;
 use crate::machine::FLOOR;
 use crate::paging::finding::{Finding, ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
@@ -147,6 +148,7 @@ impl HealthCheck<'_> {
             status.details.push(DetailStatus { id: id.0, what: "release", value: release.clone().into() });
         }
         status.details.extend(self.peers.foreign.details(now));
+        status.details.extend(LeftBehind::details(self.cx));
         status.details.extend(self.forgetting.details(self.cx));
         for (what, value) in &self.cx.cluster.host_details {
             if let Some(value) = value {

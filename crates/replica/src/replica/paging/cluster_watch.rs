@@ -11,9 +11,11 @@ use chat::{
 use plainsong_consensus::ReplicaId;
 
 use super::trouble::Trouble;
+use crate::replica::cluster::foreign::LeftBehind;
 use crate::replica::context::Context;
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
+use crate::session::{HostSetup, Supervisor};
 
 /// The pause between two looks at the cluster.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
@@ -75,7 +77,7 @@ impl ClusterWatch {
             told.open.as_ref().map_or(has_passed(told.resolved, delay), |open| open != text)
         };
         let is_safe = self.last_safe == self.sampled;
-        let at_risk = || describe_margin(cx, "and the next failure stops chat and paging");
+        let at_risk = || describe_margin(cx, "and the next failure stops the chat");
         if let Some(text) = self.no_margin.is_lasting(delay).then(at_risk).filter(|text| is_news(&told.margin, text)) {
             return Some((ClusterCondition::AtRisk, text));
         }
@@ -111,15 +113,12 @@ fn describe_margin(cx: &Context, consequence: &str) -> String {
     };
     let mut lines = vec![format!("{title}, {consequence}")];
     for (id, host) in unfit.iter().map(|id| (id, host_of(cx, *id))) {
-        lines.push(match (cx.cluster.is_up(*id), cx.settings.is_in_container) {
-            (true, _) if cx.cluster.is_full(*id) => {
-                format!("The disk of replica {id} is full. Free some space on {host}.")
-            }
-            (true, _) => format!("Replica {id} is too far behind. Check the disk and the network of {host}."),
-            (false, true) => format!("Replica {id} is down or cut off. Restart its container at {host}."),
-            (false, false) => {
-                format!("Replica {id} is down or cut off. On {host}, run: systemctl restart plainsong@{id}")
-            }
+        lines.push(if !cx.cluster.is_up(*id) {
+            advise_on_down(&cx.settings.host_setup, id.0, host, LeftBehind::of(cx, *id))
+        } else if cx.cluster.is_full(*id) {
+            format!("The disk of replica {id} is full. Free some space on {host}.")
+        } else {
+            format!("Replica {id} is too far behind. Check the disk and the network of {host}.")
         });
     }
     for (one, other) in cx.cluster.network.cuts() {
@@ -129,6 +128,34 @@ fn describe_margin(cx: &Context, consequence: &str) -> String {
         lines.push("If a host is gone for good, run: plainsong host replace OLD_ADDRESS NEW_ADDRESS".to_owned());
     }
     lines.join("\u{2028}")
+}
+
+fn advise_on_down(setup: &HostSetup, id: u16, host: &str, left_behind: Option<LeftBehind>) -> String {
+    let start = match setup.start(id) {
+        Some(command) => format!("run: {command}"),
+        None if setup.supervisor == Supervisor::Container => "start its container again.".to_owned(),
+        None => "start it again.".to_owned(),
+    };
+    let refill = setup.refill(id);
+    match left_behind {
+        // Other hosts may have the service, although this replica was started in another way.
+        None if setup.supervisor == Supervisor::Other => format!(
+            "Replica {id} is down or cut off. On {host}, run: systemctl restart plainsong@{id}\u{2028}Without that service, {start}"
+        ),
+        None => format!("Replica {id} is down or cut off. On {host}, {start}"),
+        Some(LeftBehind::Recovery) if setup.uses_apply => {
+            format!(
+                "Replica {id} has not joined since the recovery. When {host} is back, run where you keep the config: {refill}"
+            )
+        }
+        Some(LeftBehind::Recovery) => format!(
+            "Replica {id} has not joined since the recovery. When {host} is back, set its old data aside there with: \
+             {refill}\u{2028}Then {start}"
+        ),
+        Some(LeftBehind::Restore) => format!(
+            "Replica {id} is down, and has no vote. If {host} has data from before a restore, move that aside first. Then {start}"
+        ),
+    }
 }
 
 fn describe_space(cx: &Context) -> String {
@@ -174,5 +201,40 @@ impl LeaderTask for ClusterWatch {
         }
         self.is_waiting = false;
         self.due = self.due.max(cx.now.at + INTERVAL);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replica_that_may_have_old_data_is_never_just_restarted() {
+        let service = HostSetup {
+            supervisor: Supervisor::Service,
+            start_command: "systemctl restart plainsong@{id}".to_owned(),
+            refill_command: "plainsong apply --config c".to_owned(),
+            uses_apply: true,
+            ..HostSetup::default()
+        };
+        let by_hand = HostSetup {
+            start_command: "plainsong server --data d -i {id}".to_owned(),
+            refill_command: "plainsong rebuild --data d -i {id}".to_owned(),
+            ..HostSetup::default()
+        };
+        for (setup, left_behind, end) in [
+            (&service, None, "On h, run: systemctl restart plainsong@2"),
+            (&service, Some(LeftBehind::Recovery), "where you keep the config: plainsong apply --config c"),
+            (&service, Some(LeftBehind::Restore), "move that aside first. Then run: systemctl restart plainsong@2"),
+            (&by_hand, None, "Without that service, run: plainsong server --data d -i 2"),
+            (
+                &by_hand,
+                Some(LeftBehind::Recovery),
+                "rebuild --data d -i 2\u{2028}Then run: plainsong server --data d -i 2",
+            ),
+        ] {
+            let advice = advise_on_down(setup, 2, "h", left_behind);
+            assert!(advice.ends_with(end), "{advice}");
+        }
     }
 }

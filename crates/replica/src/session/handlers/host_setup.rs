@@ -17,6 +17,10 @@ pub async fn host_setup(ctx: HandlerContext, account: AccountId) -> HandlerResul
         ("create", setup.create_command.as_deref()),
         ("apply", Some(&setup.apply_command)),
         ("backup", Some(&setup.backup_command)),
+        ("start", Some(&setup.start_command)),
+        ("refill", Some(&setup.refill_command)),
+        ("recover", Some(&setup.recover_command)),
+        ("tool", setup.uses_apply.then_some("apply")),
     ];
     for (what, value) in facts {
         if let Some(value) = value {

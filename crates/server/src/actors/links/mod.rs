@@ -18,6 +18,7 @@ pub mod peer_stream;
 mod probing;
 pub mod relay;
 pub mod relay_lines;
+pub(crate) mod succession;
 
 use std::io;
 use std::sync::Arc;
@@ -31,7 +32,9 @@ use plainsong_replica::wire::handshake::{
     DUPLICATE_ID, Hello, LinkKind, LinkRefusal, REMOVED, Side, Transcript, print_nonce,
 };
 use plainsong_replica::wire::operator::OperatorOpening;
+use plainsong_replica::wire::succession::{Lineage, Succession};
 use tokio::net::TcpStream;
+use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::directory::Shared;
@@ -92,6 +95,8 @@ impl LinkError {
 pub struct Identity {
     pub access: PeerAccess,
     pub shared: Arc<Shared>,
+    /// The recoveries that this replica knows of.
+    pub lineage: watch::Sender<Lineage>,
 }
 
 /// The authenticated caller at the other end of an accepted connection.
@@ -141,12 +146,14 @@ impl Identity {
     /// Connects to a replica and performs the authenticating handshake.
     pub async fn dial(&self, address: &str, to: ReplicaId, kind: LinkKind) -> Result<(PeerStream, Hello), LinkError> {
         let greeting = || self.hello(kind, to).print();
+        let line = self.own_succession().map_or_else(|| "proof".to_owned(), |own| format!("proof|{own}"));
         let dialed =
-            async { ChallengedConnection::open(&self.access, address, &greeting).await?.prove("proof").await }.await;
+            async { ChallengedConnection::open(&self.access, address, &greeting).await?.prove(&line).await }.await;
         if let Err(LinkError::RefusedByPeer(why)) = &dialed {
             if why.starts_with(DUPLICATE_ID) {
                 self.shared.shutdown_signal.trigger(StopReason::DuplicateId);
             } else if why.starts_with(REMOVED) {
+                self.learn(Succession::at_end_of(why));
                 self.shared.shutdown_signal.trigger(StopReason::Removed);
             }
         }
@@ -215,12 +222,12 @@ impl Identity {
                 return Err(why.into());
             };
             // This raises an alert, so the caller must prove that it knows the secret.
-            challenge(stream, &mut transcript, mine.nonce, wire::limits::HANDSHAKE_LINE_BYTES).await?;
+            self.challenge_replica(stream, &mut transcript, &mine, &theirs).await?;
             send_line(stream, &format!("refuse|{why}")).await?;
             return Ok(Caller::ForeignReplica(member.id, cluster, why));
         }
         let challenged_at = Instant::now();
-        challenge(stream, &mut transcript, mine.nonce, wire::limits::HANDSHAKE_LINE_BYTES).await?;
+        self.challenge_replica(stream, &mut transcript, &mine, &theirs).await?;
         let round_trip = challenged_at.elapsed();
         let ends = if is_gone {
             Some(LinkRefusal::Removed(member))
@@ -236,6 +243,25 @@ impl Identity {
         send_line(stream, &transcript.prove(Side::Acceptor, &mine.print())).await?;
         self.record_round_trip(&theirs, round_trip);
         Ok(Caller::Replica(theirs))
+    }
+
+    /// Has a replica prove that it knows the secret. Fails if one of the two clusters succeeds the other, whose replica then stops.
+    async fn challenge_replica(
+        &self,
+        stream: &mut PeerStream,
+        transcript: &mut Transcript,
+        mine: &Hello,
+        theirs: &Hello,
+    ) -> Result<(), LinkError> {
+        let line = challenge(stream, transcript, mine.nonce, wire::limits::HANDSHAKE_LINE_BYTES).await?;
+        if self.learn(Succession::at_end_of(&line)) {
+            return Err(LinkRefusal::OtherCluster.into());
+        }
+        let succeeds_them = |own: &Succession| theirs.who.cluster.is_some_and(|cluster| own.succeeds(cluster));
+        let Some(own) = self.own_succession().filter(succeeds_them) else { return Ok(()) };
+        let why = LinkRefusal::Succeeded(own.to_string());
+        send_line(stream, &why.print(transcript)).await?;
+        Err(why.into())
     }
 }
 

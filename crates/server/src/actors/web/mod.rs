@@ -22,6 +22,7 @@ pub mod plain_http;
 mod post;
 pub mod relay;
 mod session_pipe;
+mod succession;
 pub mod transport;
 
 use std::cell::{Cell, RefCell};
@@ -64,6 +65,7 @@ use super::session::{Peer, Session, turns};
 use crate::actors::clients::client_listener::{REFUSED_LINGER, SessionFactory};
 use crate::actors::clients::connection_limits::ConnectionRefusal;
 use crate::actors::clients::refusal::refuse_connection;
+use crate::actors::links::Identity;
 use crate::actors::stopwatch::slow_laps;
 use crate::actors::threads::files::FileThreads;
 use crate::http::metrics_access::{MetricsAccess, WebRequest};
@@ -133,6 +135,7 @@ pub struct HttpListener {
     settings: WebSettings,
     session_factory: Rc<SessionFactory>,
     replicator: Recipient<ConditionRequest>,
+    identity: Identity,
     /// The addresses of the replicas.
     directory: watch::Receiver<MemberDirectory>,
     certificates: Option<Certificates>,
@@ -167,7 +170,7 @@ impl HttpListener {
         settings: WebSettings,
         session_factory: Rc<SessionFactory>,
         replicator: Recipient<ConditionRequest>,
-        directory: watch::Receiver<MemberDirectory>,
+        identity: Identity,
         certificates: Option<Certificates>,
         files: FileThreads,
         relay: Rc<Relay>,
@@ -176,7 +179,8 @@ impl HttpListener {
             settings,
             session_factory,
             replicator,
-            directory,
+            directory: identity.shared.directory.subscribe(),
+            identity,
             certificates,
             files,
             relay,
@@ -369,6 +373,7 @@ impl HttpConnection {
             Route::Hook => hooks::receive(&self.listener, origin(), request).await,
             Route::Calendar(room) => paging::show_calendar(&self.listener, client, room, &request.into_parts().0).await,
             Route::Picture(name) => pictures::serve(&self.listener, client, name, request).await,
+            Route::Succession => succession::answer(&self.listener.identity, request).await,
             Route::FileLimit => text(StatusCode::OK, self.listener.settings.file_bytes.to_string()),
             Route::Preflight => {
                 let mut response = Response::new(Bytes::new());
