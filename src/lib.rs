@@ -125,7 +125,8 @@ enum CliCommand {
     Rebuild(data::rebuild::RebuildArgs),
     /// Recreate the cluster from one stopped replica, after a majority of the disks is permanently lost
     #[command(after_help = "Example:\n  plainsong recover --force -i 1 --lost 2,3\n\n\
-                            Choose the replica with the longest log. `plainsong log -i 1 --tail 1` prints the last entry of replica 1.")]
+                            With the package, use `plainsong apply --recover`. Otherwise choose the replica whose last entry has the highest \
+                            term, and then index. `plainsong log -i 1 --tail 1` prints that of replica 1.")]
     Recover(data::recover::RecoverArgs),
     /// Back up a running replica, in case all disks are lost
     #[command(after_help = data::backup::HELP)]

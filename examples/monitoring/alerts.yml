@@ -63,7 +63,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: replicas of {{ $labels.job }} run with the data of two different clusters
-          description: "`plainsong status` names them. Stop those that `recover` was told are lost, and move their data aside."
+          description: "`plainsong status` names them. Stop those of the cluster that you give up, and move their data aside."
 
   - name: plainsong
     rules:

@@ -14,9 +14,11 @@ use plainsong_command::report::{self, Report};
 use plainsong_command::{Exit, Failure, block_on, load, owner};
 use plainsong_consensus::{Index, ReplicaId};
 use plainsong_replica::machine::MachineStorage as _;
+use plainsong_replica::replica::cluster::foreign::SUCCEEDS_DETAIL;
 use plainsong_server::config::Config;
 use plainsong_storage::{
-    DataDir, History, LogReader, ReplaySources, ReplayTarget, ScratchDir, StateSource, StateView, StorageError, replay,
+    DataDir, History, LogReader, ReplaySources, ReplayTarget, ScratchDir, StateSource, StateView, StorageError,
+    read_lineage, replay,
 };
 
 use super::replay::explain_missing_base;
@@ -121,12 +123,17 @@ fn from_others(args: &RebuildArgs, dir: &Path, config: &Path) -> Result<(), Fail
     let mut files = DataDir::open(dir, ReplicaId(id))?;
     // A damaged log may not yield the cluster's id.
     let log = LogReader::open(dir);
+    let cluster = log.as_ref().ok().and_then(|log| log.cluster().ok().flatten());
+    let lineage = read_lineage(dir)?;
     let held = OwnFiles {
-        cluster: log.as_ref().ok().and_then(|log| log.cluster().ok().flatten()).map(|cluster| cluster.to_string()),
+        cluster: cluster.map(|cluster| cluster.to_string()),
+        is_stopped: cluster.and_then(|cluster| lineage.successor_of(cluster)).is_some(),
         applied: StateView::open(dir).ok().flatten().map_or(Index(0), |view| view.store().applied()),
     };
     drop(log);
-    match &block_on(ask(&config, id, &held))? {
+    let best = block_on(ask(&config, id))?;
+    let is_succeeded = held.is_stopped || best.as_ref().is_some_and(|report| held.is_replaced_by(report));
+    match &judge(id, &held, best) {
         Ok(notice) => output::print_stderr(notice),
         Err(why) if args.force => output::print_stderr(&format!("{why}. Continuing because of --force")),
         Err(why) => return Err(Failure::new(Exit::Unavailable, format!("nothing was changed: {why}"))),
@@ -136,7 +143,9 @@ fn from_others(args: &RebuildArgs, dir: &Path, config: &Path) -> Result<(), Fail
         dir.display()
     ));
     confirm("yes", args.yes)?;
-    let aside = files.set_aside("rebuild")?;
+    // The new cluster would delete the attached files that only the old one has.
+    let succeeded = if is_succeeded { files.set_aside_succeeded()? } else { None };
+    let aside = succeeded.map_or_else(|| files.set_aside("rebuild"), Ok)?;
     Ok(output::print_advice(&format!("the old files are in {}\nnext: plainsong server -i {id}\n", aside.display()))?)
 }
 
@@ -144,14 +153,26 @@ fn from_others(args: &RebuildArgs, dir: &Path, config: &Path) -> Result<(), Fail
 #[derive(Debug)]
 struct OwnFiles {
     cluster: Option<String>,
+    /// Whether the replica has been told that a recovery has replaced that cluster.
+    is_stopped: bool,
     applied: Index,
 }
 
-/// Asks whether the other replicas serve without this one. Returns a sentence that says so, or the reason why not as the error.
-async fn ask(config: &Config, id: u16, held: &OwnFiles) -> Result<String, String> {
+impl OwnFiles {
+    /// Returns whether they are from before a recovery, and the replica that has given the `report` from after it.
+    fn is_replaced_by(&self, report: &Report) -> bool {
+        let mut predecessors = report.own_detail(SUCCEEDS_DETAIL).unwrap_or_default().split(' ');
+        self.cluster
+            .as_ref()
+            .is_some_and(|own| *own != report.cluster && (self.is_stopped || predecessors.any(|id| id == own)))
+    }
+}
+
+/// Returns the report with the newest term among the other replicas that answer a read.
+async fn ask(config: &Config, id: u16) -> Option<Report> {
     let others: Vec<_> = config.replicas.iter().filter(|replica| replica.id != id).collect();
     let reports = join_all(others.iter().map(|replica| report_of_server(replica.client_address()))).await;
-    judge(id, held, reports.into_iter().flatten().max_by_key(|report| report.term))
+    reports.into_iter().flatten().max_by_key(|report| report.term)
 }
 
 /// Returns the status report of the replica at `address`, or `None` unless it serves reads.
@@ -159,7 +180,8 @@ async fn report_of_server(address: String) -> Option<Report> {
     report::ask(&mut ReplicaConnection::serving(&address).await?).await.ok()
 }
 
-/// Decides the result of [`ask`], without I/O. `best` is the report with the newest term among the replicas that have answered a read.
+/// Decides from the result of [`ask`] whether the other replicas serve without this one. Returns a sentence that says so, or the reason why
+/// not as the error.
 fn judge(id: u16, held: &OwnFiles, best: Option<Report>) -> Result<String, String> {
     let Some(report) = best else {
         return Err(
@@ -167,6 +189,13 @@ fn judge(id: u16, held: &OwnFiles, best: Option<Report>) -> Result<String, Strin
                 .to_owned(),
         );
     };
+    if held.is_replaced_by(&report) {
+        return Ok(format!(
+            "the other replicas are serving as the cluster {}, which has replaced this replica's: what only it has will not be in the \
+             chat, but `plainsong export FOLDER` reads the files that are moved aside",
+            report.cluster
+        ));
+    }
     if let Some(own) = held.cluster.as_ref().filter(|own| **own != report.cluster) {
         return Err(format!(
             "the other replicas belong to cluster {}, but this replica's files belong to cluster {own}",
@@ -197,7 +226,7 @@ mod tests {
     use super::*;
 
     fn held() -> OwnFiles {
-        OwnFiles { cluster: Some("00ff".to_owned()), applied: Index(40) }
+        OwnFiles { cluster: Some("00ff".to_owned()), is_stopped: false, applied: Index(40) }
     }
 
     fn response(leader: u64, applied: u64, survives: u64, cluster: &str) -> Option<Report> {
@@ -223,7 +252,11 @@ mod tests {
             let refused = judge(2, &held(), response).expect_err(why);
             assert!(refused.contains(why), "{refused}");
         }
-        let unreadable = OwnFiles { cluster: None, applied: Index(0) };
+        let mut successor = response(1, 39, 0, "0bad").expect("well-formed");
+        successor.lines.push("detail|3|succeeds|00aa 00ff".to_owned());
+        assert!(judge(2, &held(), Some(successor)).expect("it is succeeded").contains("has replaced"));
+        assert!(judge(2, &OwnFiles { is_stopped: true, ..held() }, response(1, 39, 0, "0bad")).is_ok());
+        let unreadable = OwnFiles { cluster: None, is_stopped: false, applied: Index(0) };
         assert!(judge(2, &unreadable, response(1, 40, 1, "00ff")).is_ok());
     }
 }

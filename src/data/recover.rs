@@ -3,6 +3,9 @@
 //! Promise: nothing is changed while another replica reports that the cluster serves, or could serve. Silence proves
 //! nothing: a wrong port looks like a lost disk. So the operator must name each replica that does not answer.
 //!
+//! The new cluster succeeds the old one, whose replicas therefore stop: see `plainsong_replica::wire::succession`. One that is made from a
+//! backup succeeds none, so that trying a backup cannot stop the cluster from which it was taken.
+//!
 //! `consensus::founding::refounding` decides the changes to the log, and explains them.
 
 mod others;
@@ -14,16 +17,12 @@ use clap::Args;
 use plainsong_command::output::{self, confirm};
 use plainsong_command::{Failure, block_on, load};
 use plainsong_consensus::{Index, Member, Recovered};
-use plainsong_deploy::restore::{Refounding, trim_archive};
+use plainsong_deploy::recovery::has_voted;
+use plainsong_deploy::restore::{RECOVERY_EFFECTS, Refounding, trim_archive};
 use plainsong_server::config::{Config, ConfigError};
-use plainsong_storage::LogReader;
+use plainsong_storage::{LogReader, read_lineage, write_lineage};
 
 use super::{ReplicaDirArgs, cannot_proceed};
-
-/// What the operator must know before confirming.
-const EFFECTS: &str = "All invitations and reset links will be revoked. Admins can create new ones.
-All maintenance that has begun, and all acknowledgements and snoozes, will end. Set those that you still need again.
-Tickets and integration keys that were revoked in lost entries will work again. Revoke them once more.";
 
 /// The arguments of `plainsong recover`.
 #[derive(Args, Debug)]
@@ -50,20 +49,43 @@ pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
     let mut opened = plainsong_storage::open(&dir, owner.member.id, &owner.cluster)?;
     let Refounding { cluster, batch } = Refounding::of(&opened)?;
     let config = of_cluster(args, config, &owner.cluster)?;
-    let notice = ask_others(&opened.recovered, config.as_ref(), &args.lost)?;
-    output::print_stderr(&(first_step(&args.lost) + &notice + &warning(&opened.recovered, &owner.cluster)));
-    output::print_stderr(EFFECTS);
+    let before = read_lineage(&dir)?;
+    let old = LogReader::open(&dir)?.cluster()?.filter(|_| has_voted(&opened.recovered));
+    let reversed = old.and_then(|old| before.successor_of(old));
+    let notice = ask_others(&opened.recovered, config.as_ref(), &args.lost, reversed.is_some())?;
+    output::print_stderr(
+        &(first_step(&args.lost, old.is_some()) + &notice + &warning(&opened.recovered, &owner.cluster)),
+    );
+    if let Some(reversed) = reversed {
+        output::print_stderr(&format!(
+            "This reverses the recovery that made the cluster {reversed}. Its replicas will stop, and what only they have is lost."
+        ));
+    }
+    output::print_stderr(RECOVERY_EFFECTS);
     confirm(&owner.cluster, args.yes)?;
     // The config's archive is not that of a directory that is named by its path.
     let archive = config.zip(args.source.id).and_then(|(config, id)| config.archive_dir(id));
     for folder in trim_archive(&dir, archive.as_deref())? {
         output::print(&format!("what the archive has of lost entries is in {}\n", folder.display()))?;
     }
+    // This comes first. After a crash, the replica then stays stopped until the command is repeated, and never serves beside the old
+    // cluster without knowing it.
+    if let Some(old) = old {
+        let mut lineage = before;
+        lineage.record_recovery(old, cluster);
+        write_lineage(&dir, &lineage)?;
+    }
     opened.log.write(&[batch])?;
     let me = opened.recovered.me.id;
-    Ok(output::print(&format!(
-        "replica {me} is now a cluster of its own: {cluster}\n\
-         start it, then start each other replica with an empty data directory: it catches up, and then votes again\n"
+    let others = match old {
+        Some(_) => {
+            "then `plainsong apply` refills the other hosts; without the package, run `plainsong rebuild --from-others -i ID` \
+            for each other replica that has data, and start it"
+        }
+        None => "then start each other replica with an empty data directory",
+    };
+    Ok(output::print_advice(&format!(
+        "replica {me} is now a cluster of its own: {cluster}\nstart it; {others}: it catches up, and then votes again\n"
     ))?)
 }
 
@@ -77,9 +99,9 @@ fn of_cluster(args: &RecoverArgs, config: &Path, cluster: &str) -> Result<Option
 }
 
 /// Asks the other replicas whether the cluster is lost. Returns the lines to print about them, or fails if it may not be lost.
-fn ask_others(disk: &Recovered, config: Option<&Config>, lost: &[u16]) -> Result<String, Failure> {
+fn ask_others(disk: &Recovered, config: Option<&Config>, lost: &[u16], is_succeeded: bool) -> Result<String, Failure> {
     let addresses = others::addresses(disk, config);
-    let here = others::LocalReplica::new(disk);
+    let here = others::LocalReplica::new(disk, is_succeeded);
     // With a config that names no other replica, `lost` must name them.
     if addresses.is_empty() && config.is_none() && here.has_others() {
         let why = "nothing was changed: cannot check whether the other replicas are serving, because their addresses are unknown: name \
@@ -90,14 +112,21 @@ fn ask_others(disk: &Recovered, config: Option<&Config>, lost: &[u16]) -> Result
     others::judge(&here, &asked, lost).map_err(|why| cannot_proceed(format!("nothing was changed: {why}")))
 }
 
-fn first_step(lost: &[u16]) -> String {
+/// Says what becomes of the `lost` replicas.
+fn first_step(lost: &[u16], succeeds: bool) -> String {
     if lost.is_empty() {
         return String::new();
     }
+    let lost = comma_separated(lost.iter());
+    if succeeds {
+        return format!(
+            "If replica {lost} returns with its data, it stops as soon as it is in contact with the new cluster.\n"
+        );
+    }
     format!(
-        "First make sure that replica {} cannot start again with its disk: disable the service there, and move the data aside.\n\
-         Replicas that return with their old data can form a second cluster, whose messages never reach this one.\n",
-        comma_separated(lost.iter())
+        "First make sure that replica {lost} cannot start again with its disk: disable the service there, and move the data aside.\n\
+         This disk has never voted, and may be a backup on trial, so the new cluster stops no other replica.\n\
+         Replicas that return with their old data can form a second cluster, whose messages never reach this one.\n"
     )
 }
 
@@ -191,6 +220,9 @@ mod tests {
         let found = plainsong_storage::open(folder.path(), ReplicaId(1), "choir").expect("it opens").recovered;
         assert_eq!(found.hard_state.term, Term(4));
         assert_ne!(found.cluster, Some(first));
+        let lineage = read_lineage(folder.path()).expect("it reads");
+        let own = found.cluster.and_then(|cluster| lineage.of(cluster)).expect("it is recorded");
+        assert_eq!(own.predecessors, [first, ClusterId(0xc0ffee)]);
     }
 
     #[test]

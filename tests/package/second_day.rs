@@ -152,7 +152,7 @@ fn replace_two_hosts(site: &mut Site<'_>) {
     let second = "plainsong host replace 198.51.100.2 198.51.100.9";
     let advice = site.operator().check(second, 1, "a new host can join only while a majority serves");
     let steps = Vec::from_iter(advice.lines().filter_map(|line| line.strip_prefix("plainsong:   ")));
-    site.note("the advice", &site.hosts[0].run(&steps.join("\n").replace("--force", "--force --yes")));
+    site.note("the advice", &site.operator().run(&format!("{} --yes", steps.join("\n"))));
     // The third host was replaced before, and now returns to its first address.
     let script = scripts("### Several lost hosts")[0].1.replace("203.0.113.3 203.0.113.9", "203.0.113.9 203.0.113.3");
     site.operator().check(&script.replace(" --skip 3", ""), 78, "add --skip 3 now, and replace that host next");

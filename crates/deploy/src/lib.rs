@@ -9,6 +9,7 @@ pub mod check_config;
 pub mod first_admin;
 pub mod host_setup;
 pub mod members;
+pub mod recovery;
 mod releases;
 pub mod restore;
 pub mod setup;

@@ -1,4 +1,4 @@
-//! What the commands for backups and restores have a host do. A task is one line of JSON on the standard input of `plainsong setup
+//! What the commands for backups, restores and recoveries have a host do. A task is one line of JSON on the standard input of `plainsong setup
 //! --restore`, and so is its result on standard output. The files of a backup can follow either.
 //!
 //! Even this machine runs them in a process of their own, because they act as the user that owns the data.
@@ -12,18 +12,21 @@ use std::process::Stdio;
 use plainsong_command::progress::ProgressLine;
 use plainsong_command::shell::Shell;
 use plainsong_command::{Exit, Failure, owner};
+use plainsong_consensus::ReplicaId;
 use plainsong_server::config::{Config, PACKAGED_FILE, ReplicaConfig};
 use plainsong_storage::series::Extent;
-use plainsong_storage::{ScratchDir, StorageError};
+use plainsong_storage::{DataDir, ScratchDir, StorageError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::backup::{self, before_upgrade, fetch};
+use crate::recovery::disk::{self, Disk};
+use crate::recovery::kept::{self, KeptFiles};
 use crate::releases::Release;
 use crate::restore::approval::{Contents, Examined};
 use crate::restore::choice::{self, Candidate};
 use crate::restore::history::EntryId;
-use crate::restore::inventory::LogEnd;
+use crate::restore::inventory::{Inventory, LogEnd};
 use crate::restore::replica::{self, UNFINISHED_FILE};
 use crate::restore::transfer;
 
@@ -39,7 +42,7 @@ pub(crate) enum Task {
     Verify(Candidate),
     /// Look into this data directory, to compare it with this backup: `Examined`.
     Examine(PathBuf, Candidate),
-    /// Say whether the log of this backup is known to have this entry: `bool`.
+    /// Say whether the log of this backup or data directory is known to have this entry: `bool`.
     HasEntry(PathBuf, EntryId),
     /// Set the files in this data directory aside, for the backup with this end: `Vec<PathBuf>`.
     SetAside(PathBuf, LogEnd),
@@ -54,6 +57,20 @@ pub(crate) enum Task {
     Keep,
     /// Like `Measure`, if the data is in the format of an earlier release: `Option<LogEnd>`.
     MeasureOlder,
+    /// Say what this data directory knows of its cluster, or why it cannot be read: `Result<Option<Disk>, String>`.
+    ReadDisk(PathBuf),
+    /// List what this data directory holds, to compare it with the log with this end: `Result<Inventory, String>`.
+    List(PathBuf, LogEnd),
+    /// Set the files in this data directory aside, because its cluster is succeeded: `Option<PathBuf>`.
+    SetAsideSucceeded(PathBuf),
+    /// Tell the replica of this data directory of these successions: `()`.
+    Learn(PathBuf, BTreeSet<String>),
+    /// Read the alerts that are kept in this data directory: `KeptFiles`.
+    ReadKept(PathBuf),
+    /// Add these to them: `()`.
+    AddKept(PathBuf, KeptFiles),
+    /// Delete those with these names: `()`.
+    RemoveKept(PathBuf, Vec<String>),
 }
 
 /// A host that has this release.
@@ -148,6 +165,11 @@ pub(crate) fn serve(id: u16) -> Result<(), Failure> {
         let config = Config::load(file)?;
         owner::write_as_owner(&config.replica_dir(id)).map(|()| config)
     };
+    // The lock shows that the replica is stopped.
+    let lock = |dir: &Path| {
+        owner::write_as_owner(dir)?;
+        Ok::<_, Failure>(DataDir::open(dir, ReplicaId(id))?)
+    };
     match task {
         Task::Find(path) => print_result(&match choice::find(&path) {
             Err(StorageError::NoBackup(_)) => Vec::new(),
@@ -158,7 +180,7 @@ pub(crate) fn serve(id: u16) -> Result<(), Failure> {
             owner::write_as_owner(&dir)?;
             print_result(&Examined::of(&dir, &backup))
         }
-        Task::HasEntry(backup, entry) => print_result(&entry.is_in(&backup)),
+        Task::HasEntry(dir, entry) => print_result(&entry.is_in(&dir)),
         Task::SetAside(dir, end) => {
             owner::write_as_owner(&dir)?;
             // A new host has no config yet, and no archive.
@@ -176,6 +198,19 @@ pub(crate) fn serve(id: u16) -> Result<(), Failure> {
         Task::MeasureOlder => {
             print_result(&as_replica().ok().and_then(|it| before_upgrade::measure_older(&it.replica_dir(id))))
         }
+        Task::ReadDisk(dir) => {
+            owner::write_as_owner(&dir)?;
+            print_result(&Disk::read(&dir).map_err(|error| error.to_string()))
+        }
+        Task::List(dir, end) => {
+            owner::write_as_owner(&dir)?;
+            print_result(&Inventory::of(&dir, end).map(Option::unwrap_or_default).map_err(|error| error.to_string()))
+        }
+        Task::SetAsideSucceeded(dir) => print_result(&lock(&dir)?.set_aside_succeeded()?),
+        Task::Learn(dir, successions) => print_result(&disk::learn(lock(&dir)?.path(), &successions)?),
+        Task::ReadKept(dir) => print_result(&kept::read(lock(&dir)?.path())?),
+        Task::AddKept(dir, files) => print_result(&kept::add(lock(&dir)?.path(), &files)?),
+        Task::RemoveKept(dir, names) => print_result(&kept::remove(lock(&dir)?.path(), &names)?),
     }
 }
 

@@ -31,15 +31,18 @@ pub(super) struct LocalReplica {
     others: BTreeSet<u16>,
     /// The cluster's id.
     cluster: String,
+    /// Whether a recovery has replaced that cluster, so that this replica cannot be started as it is.
+    is_succeeded: bool,
 }
 
 impl LocalReplica {
-    pub(super) fn new(disk: &Recovered) -> Self {
+    pub(super) fn new(disk: &Recovered, is_succeeded: bool) -> Self {
         let cluster = disk.cluster.or(disk.record.as_ref().map(|record| record.cluster));
         let voters = disk.memberships.last().map(|(_, membership)| &membership.voters[..]).unwrap_or_default();
         Self {
             id: disk.me.id.0,
-            votes: voters.contains(&disk.me),
+            votes: voters.contains(&disk.me) && !is_succeeded,
+            is_succeeded,
             others: voters.iter().map(|voter| voter.id.0).filter(|id| *id != disk.me.id.0).collect(),
             cluster: cluster.map(|cluster| cluster.to_string()).unwrap_or_default(),
         }
@@ -99,6 +102,13 @@ pub(super) fn judge(here: &LocalReplica, asked: &[OtherReport], lost: &[u16]) ->
             // This is the replica that is being recovered, which is expected to be stopped.
             Err(_) if *id == here.id => {}
             Err(error) => notice += &format!("Replica {id} does not answer at {address}: {error}.\n"),
+            Ok(Report { leader: Some(_), .. }) if here.is_succeeded => {
+                return Err(format!(
+                    "replica {id} serves at {address}, and a recovery has replaced this replica's cluster. To join the others, run \
+                     `plainsong rebuild --from-others -i {}`. To reverse that recovery, stop them first",
+                    here.id
+                ));
+            }
             Ok(Report { leader: Some(leader), .. }) => {
                 return Err(format!(
                     "replica {id} answers at {address}, and says that replica {leader} leads: the cluster is still serving. To copy its \
@@ -107,8 +117,8 @@ pub(super) fn judge(here: &LocalReplica, asked: &[OtherReport], lost: &[u16]) ->
             }
             Ok(report) if report.cluster == here.cluster => {
                 notice += &format!(
-                    "Replica {id} answers at {address}, but cannot reach a majority. It will not be part of the new cluster: stop it, \
-                     and move its files aside.\n"
+                    "Replica {id} answers at {address}, but cannot reach a majority. It will not be part of the new cluster until it \
+                     is refilled.\n"
                 );
             }
             Ok(_) => {
@@ -167,7 +177,13 @@ mod tests {
     const CLUSTER: &str = "00ff";
 
     fn here() -> LocalReplica {
-        LocalReplica { id: 1, votes: true, others: BTreeSet::from([2, 3]), cluster: CLUSTER.to_owned() }
+        LocalReplica {
+            id: 1,
+            votes: true,
+            others: BTreeSet::from([2, 3]),
+            cluster: CLUSTER.to_owned(),
+            is_succeeded: false,
+        }
     }
 
     /// Builds the status report of replica `id`, given which replicas are up.

@@ -5,7 +5,6 @@
 
 use std::fs;
 use std::net::Ipv4Addr;
-use std::process::Output;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -185,10 +184,10 @@ fn a_single_replica_passes_the_check_unless_it_is_to_be_restarted() {
     );
 }
 
-/// Two of three disks are presumed lost, and the third is recovered. Then the other two return.
+/// Two of three disks are presumed lost, and the third is recovered. Then the other two return with empty disks.
 #[test]
 #[ignore = "slow"]
-fn a_recovered_replica_serves_alone_refuses_old_members_and_fills_empty_ones() {
+fn a_recovered_replica_serves_alone_and_fills_empty_ones() {
     let _turn = together();
     let mut cluster = three();
     Person::new(&cluster, 1, "ann").sends("ann", "before");
@@ -200,34 +199,9 @@ fn a_recovered_replica_serves_alone_refuses_old_members_and_fills_empty_ones() {
     let said = says(&cluster, 1, &recover[..6]);
     assert!(said.contains("to confirm, use --yes") && said.contains("acknowledged after that is lost"), "{said}");
     let said = says(&cluster, 0, &recover);
-    assert!(
-        said.contains("No longer members: 2.") && said.contains("First make sure that replica 2, 3 cannot"),
-        "{said}"
-    );
+    assert!(said.contains("No longer members: 2."), "{said}");
     cluster.restart(1).expect("it starts");
     Person::back(&cluster, 1, "ann").0.sends("ann", "after");
-
-    cluster.restart(2).expect("it starts");
-    let refused = wait_until("one tells of the other", PATIENCE, || {
-        let told = |id| fs::read_to_string(cluster.log_file(id)).unwrap_or_default();
-        (told(1) + &told(2)).contains("two different clusters").then_some(())
-    });
-    refused.expect("by the cluster's id");
-    assert!(says(&cluster, 0, &["log", "-i", "2"]).lines().all(|line| !line.ends_with("|after")));
-    // Together they are a majority of the old cluster.
-    cluster.restart(3).expect("it starts");
-    let first = cluster.address(1).to_string();
-    for words in [&["status", "--check"][..], &["status", "--check", "--server", &first]] {
-        let is_named = |output: &Output| {
-            let said = String::from_utf8_lossy(&output.stdout);
-            !output.status.success()
-                && said.contains("a second cluster runs")
-                && said.contains("replica 2, 3 of cluster")
-        };
-        wait_until("it is named", PATIENCE, || Some(run(&cluster, words)).filter(is_named))
-            .expect("they dial replica 1");
-    }
-    cluster.kill_all(&[2, 3]).expect("they ran");
 
     for id in [2, 3] {
         cluster.empty(id).expect("it had a directory");

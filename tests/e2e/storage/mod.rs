@@ -12,3 +12,4 @@ pub mod restore_runs;
 pub mod restores;
 pub mod search_index;
 pub mod slow_disks;
+pub mod succession;

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::time::Duration;
 
 use chat::{Millis, comma_separated};
 use plainsong_command::progress::ProgressLine;
@@ -191,8 +190,7 @@ impl Request<'_> {
     }
 
     fn survey(&self, site: &impl Site, backup: &Inventory) -> Result<Survey, Failure> {
-        let days = self.config.limits.retention_days;
-        let retention = (days > 0).then(|| Duration::from_hours(24 * u64::from(days)));
+        let retention = self.config.limits.retention();
         let end = backup.history.end;
         let is_covered = |history: History| history.is_covered_by(end, |entry| site.has_entry(self.backup, entry));
         let public = BTreeSet::from_iter(backup.rooms.values().filter(|room| !room.is_private).map(|room| &room.name));

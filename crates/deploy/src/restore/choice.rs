@@ -15,7 +15,8 @@ use crate::backup::{check, describe_repair};
 use crate::status::backups::ago;
 
 /// The advice to an operator whose data may not be lost after all.
-pub(crate) const RECOVER_ADVICE: &str = "`plainsong recover` goes on from a replica that still has its data: see \"A lost majority\" in docs/hosting/backups.md";
+pub(crate) const RECOVER_ADVICE: &str = "`plainsong apply --recover`, or without the package `plainsong recover`, goes on from a replica that still has \
+    its data: see docs/hosting/outage.md";
 
 /// A backup that can be restored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]

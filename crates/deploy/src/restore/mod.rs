@@ -16,7 +16,7 @@ pub(crate) mod approval;
 pub(crate) mod choice;
 pub(crate) mod history;
 pub(crate) mod inventory;
-mod losses;
+pub(crate) mod losses;
 mod phones;
 mod private_rooms;
 mod refounding;
@@ -42,7 +42,7 @@ use approval::{Contents, Examined, Next, Request, Site};
 use choice::Candidate;
 use history::EntryId;
 use private_rooms::PrivateRooms;
-pub use refounding::Refounding;
+pub use refounding::{RECOVERY_EFFECTS, Refounding};
 pub use replica::trim_archive;
 use settings::SavedSettings;
 

@@ -14,6 +14,11 @@ use plainsong_replica::machine::payload::{self, Origin};
 use plainsong_replica::machine::{FLOOR, Formats, MachineStorage as _};
 use plainsong_storage::Opened;
 
+/// What the operator must know before confirming a recovery.
+pub const RECOVERY_EFFECTS: &str = "All invitations and reset links will be revoked. Admins can create new ones.
+All maintenance that has begun, and all acknowledgements and snoozes, will end. Set those that you still need again.
+Tickets and integration keys that were revoked in lost entries will work again. Revoke them once more.";
+
 /// The founding of a new cluster, before it is written.
 #[derive(Debug)]
 pub struct Refounding {

@@ -20,6 +20,8 @@ use super::inspection::have_lost_all_data;
 use super::local::Step;
 use super::options::{RolloutArgs, load_cluster};
 use super::paging::{self, VerdictBefore};
+use super::recover::Recovery;
+use super::refill::Refill;
 use super::restore::Restore;
 use super::review::{self, Review};
 use super::target::Target;
@@ -34,6 +36,8 @@ Run this after `plainsong init`, and whenever you have edited the config or a fi
 shows what will change. Then it copies the files, starts the replicas that are not running, and restarts those with outdated settings, \
 one host at a time. If a replica does not start, the old files are put back. If the command is interrupted, run it again.
 
+It refills a host whose cluster a recovery has replaced, after it has shown what only that host has.
+
 It refuses to undo a change that this copy of the config has never seen. `ssh` and `sudo` must not prompt for a password.
 
 Examples:
@@ -41,6 +45,7 @@ Examples:
   plainsong apply --dry-run
   plainsong apply --fetch
   plainsong apply --backups 14
+  plainsong apply --recover
   plainsong apply --restore /var/backups/plainsong";
 
 /// How long replicas may take to notice files that need no restart.
@@ -60,6 +65,10 @@ pub struct ApplyArgs {
     /// Restore the backup although a host has messages or other changes that it lacks
     #[arg(long, requires = "restore")]
     ignore_newer: bool,
+    /// Make a new cluster of the best surviving replica, because a majority of the hosts is lost or will be down for long. What was
+    /// acknowledged without that replica is lost
+    #[arg(long, conflicts_with_all = ["fetch", "restore", "new_cluster"])]
+    recover: bool,
     #[command(flatten)]
     options: RolloutArgs,
 }
@@ -75,6 +84,13 @@ pub fn run(args: &ApplyArgs, named: Option<&Path>) -> Result<(), Failure> {
         // What is undone can only be told now, so it is also printed after a failure.
         output::print(&report)?;
         return started;
+    }
+    if args.recover {
+        let recovery = Recovery { args: &options, file, config: &config };
+        let Some(skip) = recovery.run()? else { return Ok(output::print(&format!("dry run: {UNCHANGED}\n"))?) };
+        let applied = apply(&RolloutArgs { is_recovered: true, skip, ..options }, file, &config, Bundle::default());
+        return applied
+            .map_err(|failure| failure.within("the cluster is recovered, but in the `plainsong apply` that follows"));
     }
     if !args.fetch {
         return apply(&options, file, &config, Bundle::default());
@@ -108,11 +124,15 @@ pub(super) fn apply(args: &RolloutArgs, file: &Path, config: &Config, mut edits:
     if let Some(count) = args.services.backups {
         edits.set_backups(file, count)?;
     }
-    let (targets, reports, review) = check(args, file, config, &edits).map_err(|failure| failure.within(UNCHANGED))?;
+    let (mut targets, mut reports, review) =
+        check(args, file, config, &edits).map_err(|failure| failure.within(UNCHANGED))?;
     if !args.is_restore {
         review::show(&targets, &reports)?;
     }
+    let refill = if args.is_restore { Ok(None) } else { Refill::find(config, &targets) };
+    let refill = refill.map_err(|failure| failure.within(UNCHANGED))?;
     if args.dry_run {
+        refill.as_ref().map(Refill::show).transpose()?;
         let restarts = comma_separated(rollout::to_restart(&reports, &config.digest(file)));
         let restarts = if restarts.is_empty() {
             "no replica needs a restart".to_owned()
@@ -125,6 +145,14 @@ pub(super) fn apply(args: &RolloutArgs, file: &Path, config: &Config, mut edits:
         review.confirm_removals(&targets)?;
         paging::confirm_removal(&targets, config)?;
         review::confirm_login_change(&targets, &reports, config)?;
+    }
+    if let Some(refill) = refill {
+        let emptied = refill.run(args, &reports)?;
+        reports.retain(|report| !emptied.contains(&report.answered_by));
+        for target in &mut targets {
+            target.found.is_emptied |= emptied.contains(&target.id());
+        }
+        targets.sort_by_key(|target| target.found.is_empty());
     }
     if !args.is_restore {
         back_up_before_upgrade(args, &targets, &reports, &config.digest(file))

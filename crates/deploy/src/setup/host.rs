@@ -152,22 +152,22 @@ fn check_is_lost(file: &Path, change: &HostChange, lost: &ReplicaConfig, reports
     Ok(())
 }
 
-/// Fails if too few replicas are left for a new one to join, and says how to go on from the survivor with the longest log.
+/// Fails if too few replicas are left for a new one to join.
 fn check_majority(config: &Config, reports: &[Report]) -> Result<(), Failure> {
-    let best = reports.iter().max_by_key(|report| report.applied(report.answered_by));
-    let Some(id) = best.map(|report| report.answered_by).filter(|_| rollout::lacks_majority(config, reports)) else {
+    if !rollout::lacks_majority(config, reports) {
         return Ok(());
-    };
-    let others = config.replicas.iter().map(|replica| u64::from(replica.id)).filter(|other| *other != id);
-    let lost = others.map(|id| id.to_string()).collect::<Vec<_>>().join(",");
+    }
     let answering = comma_separated(reports.iter().map(|report| report.answered_by));
+    let is_silent = |id: &u16| reports.iter().all(|report| report.answered_by != u64::from(*id));
+    let silent = config.replicas.iter().map(|replica| replica.id).filter(is_silent);
+    let silent = Vec::from_iter(silent.map(|id| id.to_string())).join(",");
     let why = format!(
         "{UNCHANGED}: only replica {answering} answers, and a new host can join only while a majority serves\n\
-         if the other hosts will come back, wait for them\n\
-         if they are lost for good, stop all replicas, and make a new cluster on the host of replica {id}:\n  \
-         systemctl stop plainsong@{id}\n  plainsong recover --force -i {id} --lost {lost}\n  systemctl start plainsong@{id}\n\
+         if the other hosts will come back soon, wait for them\n\
+         if they are lost, make a new cluster of a survivor:\n  \
+         plainsong apply --recover --skip {silent}\n\
          then replace one host at a time, and name the replicas that are still missing with --skip\n\
-         messages that have not reached replica {id} are lost, so read \"A lost majority\" in docs/hosting/backups.md first"
+         messages that have not reached a survivor are lost, so read docs/hosting/outage.md first"
     );
     Err(Failure::new(Exit::Failed, why))
 }

@@ -27,6 +27,8 @@ pub(super) struct Inspection {
     pub is_emptied: bool,
     /// Whether its data comes from an `apply --restore` that has not ended yet.
     pub is_restoring: bool,
+    /// Whether its replica has learned that any cluster was recovered.
+    pub knows_of_recovery: bool,
     pub has_backups: bool,
     /// Whether the file with the cluster's secret is missing, as while that is being changed.
     pub lacks_secret: bool,

@@ -131,6 +131,7 @@ pub(super) fn inspect(id: u16, bundle: &Bundle) -> Result<Inspection, Failure> {
         has_data: data.exists(),
         is_emptied: data.exists() && !data.join("log.db").exists(),
         is_restoring: data.join(UNFINISHED_FILE).exists(),
+        knows_of_recovery: plainsong_storage::read_lineage(&data).is_ok_and(|lineage| !lineage.is_empty()),
         has_backups: backups.into_iter().flatten().flatten().any(|entry| plainsong_storage::is_backup(&entry.path())),
         lacks_secret: installed.as_ref().is_some_and(|config| config.read_secret().is_err()),
         digest: installed.map(|config| config.digest(file)),

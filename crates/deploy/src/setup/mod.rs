@@ -11,6 +11,7 @@
 //! | `review`, `fetch` | show what changes, refuse to undo what this copy has not seen, and bring that here |
 //! | `deploy` | changes one host at a time, and goes back after a failed start; `rollout` has its decisions |
 //! | `restore` | `plainsong apply --restore` |
+//! | `recover`, `refill` | `plainsong apply --recover`, and emptying the hosts that return after it |
 //! | `backups` | tries the daily backup |
 //! | `host` | `plainsong host` changes the list of hosts, as `changes` decides, and applies the result |
 //! | `bundle` | the files that are copied |
@@ -38,6 +39,8 @@ mod paging;
 mod plan;
 mod preflight;
 pub(super) mod record;
+mod recover;
+mod refill;
 mod removal;
 mod restore;
 mod review;

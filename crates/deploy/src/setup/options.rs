@@ -32,6 +32,9 @@ pub struct RolloutArgs {
     /// Whether that backup is on a host by now, so that the replicas only have to be started.
     #[arg(skip)]
     pub(crate) is_restored: bool,
+    /// Whether `--recover` has just made a new cluster.
+    #[arg(skip)]
+    pub(crate) is_recovered: bool,
     #[command(flatten)]
     pub(crate) services: ServiceArgs,
     /// Leave out the hosts of these replicas, because they are down. No replica is restarted then

@@ -35,7 +35,7 @@ pub(super) fn inspect<'a>(
     }
     let mut targets = Vec::new();
     for replica in config.replicas.iter().filter(|replica| !args.skip.contains(&replica.id)) {
-        if !args.is_restored {
+        if !args.is_restored && !args.is_recovered {
             output::print_stderr(&format!("checking {}", replica.host));
         }
         let shell = Shell::find(config, &ReplicaLocation::of(replica), args.via.as_deref())?;
@@ -46,7 +46,7 @@ pub(super) fn inspect<'a>(
             let next = if args.is_restore {
                 format!("it may have newer messages than the backup\n{RECOVER_ADVICE}\nif it can never start with its data again, add --skip {id}")
             } else {
-                format!("if that host is down, add --skip {id} to go on without it")
+                format!("if that host is down, add --skip {id} to go on without it; if a majority is, see docs/hosting/outage.md")
             };
             Failure::new(failure.exit(), format!("{failure}\n{next}"))
         })?;

@@ -22,7 +22,7 @@ use crate::restore::approval::{Contents, Examined, Next, Request, Site};
 use crate::restore::choice::{self, Candidate};
 use crate::restore::history::EntryId;
 use crate::restore::warn_of_other_clusters;
-use crate::tasks::{Task, Worker};
+use crate::tasks::Task;
 
 /// One run of the command.
 pub(super) struct Restore<'a> {
@@ -56,7 +56,7 @@ impl Restore<'_> {
         let others = others.map(|other| (other, Task::SetAside(config.replica_dir(other.replica.id), backup.end)));
         let mut set_aside = Vec::new();
         for (target, task) in others.chain([(first, Task::Restore(backup.clone(), report.rooms_to_close.clone()))]) {
-            let folders: Vec<PathBuf> = worker(target)?.run(&task)?;
+            let folders: Vec<PathBuf> = target.worker()?.run(&task)?;
             set_aside.extend(folders.iter().map(|folder| format!("{}:{}", target.replica.host, folder.display())));
         }
         set_aside.sort_unstable();
@@ -85,17 +85,13 @@ impl Restore<'_> {
         for (target, path) in places {
             let path = if target.shell.is_local() { path::absolute(path)? } else { path.to_owned() };
             let host = Some(target.replica.host.clone());
-            for mut backup in worker(target)?.run::<Vec<Candidate>>(&Task::Find(path))? {
+            for mut backup in target.worker()?.run::<Vec<Candidate>>(&Task::Find(path))? {
                 backup.host.clone_from(&host);
                 found.push(backup);
             }
         }
         choice::choose(found, self.source)
     }
-}
-
-fn worker<'a>(target: &'a Target<'_>) -> Result<Worker<'a>, Failure> {
-    Worker::new(target.replica, &target.shell, target.installed)
 }
 
 /// Returns the host that has the backup, unless it is on this machine.
@@ -115,19 +111,19 @@ impl Site for Hosts<'_> {
 
     fn verify(&self, backup: &Candidate) -> Result<Contents, Failure> {
         match holder(self.targets, backup) {
-            Some(holder) => worker(holder)?.run(&Task::Verify(backup.clone())),
+            Some(holder) => holder.worker()?.run(&Task::Verify(backup.clone())),
             None => Ok(Contents::verify(backup)?),
         }
     }
 
     fn examine(&self, position: usize, backup: &Candidate) -> Result<Examined, Failure> {
         let target = &self.targets[position];
-        worker(target)?.run(&Task::Examine(self.restore.config.replica_dir(target.replica.id), backup.clone()))
+        target.worker()?.run(&Task::Examine(self.restore.config.replica_dir(target.replica.id), backup.clone()))
     }
 
     fn has_entry(&self, backup: &Candidate, entry: EntryId) -> Result<bool, Failure> {
         match holder(self.targets, backup) {
-            Some(holder) => worker(holder)?.run(&Task::HasEntry(backup.path.clone(), entry)),
+            Some(holder) => holder.worker()?.run(&Task::HasEntry(backup.path.clone(), entry)),
             None => Ok(entry.is_in(&backup.path)),
         }
     }
@@ -138,12 +134,6 @@ impl Site for Hosts<'_> {
     }
 
     fn stop(&self) -> Result<(), Failure> {
-        for target in self.targets {
-            if !target.systemctl("stop", &target.unit())? {
-                let why = format!("replica {} does not stop; no data was changed", target.id());
-                return Err(Failure::new(Exit::Failed, why));
-            }
-        }
-        Ok(())
+        self.targets.iter().try_for_each(Target::stop)
     }
 }

@@ -19,6 +19,7 @@ use super::inspection::Inspection;
 use super::local::{self, Step};
 use super::record::{self, Record};
 use crate::releases::{Release, check_exit};
+use crate::tasks::Worker;
 
 /// How many lines of a unit's log are searched for its error.
 const LOG_LINES: usize = 40;
@@ -130,6 +131,19 @@ impl<'a> Target<'a> {
     /// Runs `systemctl` on the host, and returns whether it has succeeded.
     pub fn systemctl(&self, verb: &str, unit: &str) -> Result<bool, Failure> {
         Ok(self.shell.command(&format!("systemctl {verb} {unit}")).status()?.success())
+    }
+
+    /// Stops its replica.
+    pub fn stop(&self) -> Result<(), Failure> {
+        if self.systemctl("stop", &self.unit())? {
+            return Ok(());
+        }
+        Err(Failure::new(Exit::Failed, format!("replica {} does not stop; no data was changed", self.id())))
+    }
+
+    /// Fails unless the host has this release, and so can do its tasks.
+    pub fn worker(&self) -> Result<Worker<'_>, Failure> {
+        Worker::new(self.replica, &self.shell, self.installed)
     }
 
     /// Quotes the last error that a unit of the host has logged after `since`.

@@ -19,9 +19,9 @@ use clap::Args;
 use futures_util::future::join_all;
 use plainsong_command::access::{Servers, via};
 use plainsong_command::report::{Report, ask, links};
-use plainsong_command::{Exit, Failure, block_on, output};
+use plainsong_command::{Exit, Failure, block_on, follow_up, output};
 use plainsong_replica::paging::finding::Finding;
-use plainsong_replica::replica::cluster::foreign::FOREIGN_REPLICA_DETAIL;
+use plainsong_replica::replica::cluster::foreign::{FOREIGN_REPLICA_DETAIL, LEFT_BEHIND_DETAIL};
 use plainsong_server::config::{Config, FIREWALL_FILE, PACKAGED_FILE};
 use plainsong_server::server::host_files::{ARCHIVE_SET_ASIDE_DETAIL, SET_ASIDE_DETAIL};
 use tokio::time::{Instant, interval};
@@ -80,7 +80,8 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
         } else {
             links::ADVICE
         };
-        let last_resort = "\nif a majority cannot return with its data, `plainsong recover` goes on from a survivor: see docs/hosting/backups.md";
+        let last_resort = "\nif a majority will not return soon, `plainsong apply --recover` goes on from a survivor, or without the package \
+            `plainsong recover`: see docs/hosting/outage.md";
         let last_resort = if report.leader.is_none() { last_resort } else { "" };
         return Err(Failure::new(stopped, format!("the cluster does not serve: {next}{last_resort}")));
     }
@@ -217,6 +218,7 @@ fn warnings(reports: &[Report], findings: &[Finding]) -> String {
         .into_iter()
         .chain(certificates)
         .chain(second_cluster(reports))
+        .chain(left_behind(reports))
         .chain(damage::of_logs(reports))
         .chain(lost_files(reports))
         .chain(low_space(reports))
@@ -276,8 +278,19 @@ fn second_cluster(reports: &[Report]) -> Option<String> {
         }
     }
     let each = clusters.iter().map(|(cluster, ids)| format!("replica {} of cluster {cluster}", comma_separated(ids)));
-    let next = "messages do not pass between them. Stop the replicas that `recover` was told are lost, and move their data aside";
+    let next =
+        "messages do not pass between them. Stop the replicas of the one that you give up, and move their data aside";
     (clusters.len() > 1).then(|| format!("a second cluster runs: {}\n{next}\n", each.collect::<Vec<_>>().join("; ")))
+}
+
+/// Returns a line about the replicas that have not joined since a recovery, because starting them is not enough.
+fn left_behind(reports: &[Report]) -> Option<String> {
+    let best = reports.iter().max_by_key(|report| report.rank())?;
+    let ids = comma_separated(best.details(LEFT_BEHIND_DETAIL).filter(|(_, by)| *by == "recovery").map(|(id, _)| id));
+    let next = "when its host is back, `plainsong apply` refills it; without the package, run `plainsong rebuild --from-others -i ID` \
+        there, and start it";
+    (!ids.is_empty())
+        .then(|| follow_up::complete(&format!("replica {ids} has not joined since the recovery: {next}\n")))
 }
 
 async fn report_from(servers: &Servers, server: &str) -> io::Result<Report> {
