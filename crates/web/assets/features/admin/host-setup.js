@@ -5,7 +5,9 @@ import { query } from '../oncall/requests.js';
 
 /**
  * `create`, `apply` and `backup` are commands. `create` is empty if the config file exists.
- * @typedef {{ supervisor: string, file: string, hasOnCall: boolean, create: string, apply: string, backup: string }} HostSetup
+ * `repairs` are commands too, in which `{id}` stands for a replica and `{lost}` for the others.
+ * @typedef {{ start: string, refill: string, recover: string, usesApply: boolean }} Repairs
+ * @typedef {{ supervisor: string, file: string, hasOnCall: boolean, create: string, apply: string, backup: string, repairs?: Repairs }} HostSetup
  * @typedef {{ instruction: string, label: string, text: string }} ConfigStep
  */
 
@@ -14,7 +16,9 @@ export async function fetchHostSetup(talk) {
   const { data, fields } = await query(talk, ['admin', 'setup']);
   const facts = new Map(data.filter(([word]) => word === 'setup').map(([, what, ...value]) => [what, value.join('|')]));
   const [file, create, apply, backup] = ['file', 'create', 'apply', 'backup'].map((what) => facts.get(what) ?? '');
-  return fields && { supervisor: fields[3], file, hasOnCall: facts.get('section') === 'oncall', create, apply, backup };
+  const [start, refill, recover] = ['start', 'refill', 'recover'].map((what) => facts.get(what) ?? '');
+  const repairs = recover ? { start, refill, recover, usesApply: facts.get('tool') === 'apply' } : undefined;
+  return fields && { supervisor: fields[3], file, hasOnCall: facts.get('section') === 'oncall', create, apply, backup, repairs };
 }
 
 /** @type {Texts} */

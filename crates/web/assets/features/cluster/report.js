@@ -59,7 +59,7 @@ export function describeCluster(report) {
   const up = voters.filter(({ isUp }) => isUp);
   const needed = Math.floor(voters.length / 2) + 1;
   const count = `${up.length} of ${counting(voters.length, 'replica')} ${up.length === 1 ? 'is' : 'are'} up`;
-  const stopped = 'Chat and paging have stopped, but nothing that was sent is lost.';
+  const stopped = 'The chat has stopped, but nothing that was sent is lost, and alerts still page.';
   if (up.length < needed) return { level: 'problem', text: `Only ${count}, and ${needed} are needed. ${stopped}` };
   if (up.filter(({ id }) => !detailsOf(report, 'disk', id).includes('full')).length < needed)
     return { level: 'problem', text: `Too many disks are full. ${stopped}` };

@@ -20,26 +20,63 @@ const NOTICE_SECONDS_MAX = 14 * DAY_SECONDS;
 /** @param {Report} report @param {string} kind */
 const ownDetail = (report, kind) => detailsOf(report, kind, report.by).at(0);
 
+/** The commands for a page that could not ask its replica, because that needs a majority. */
+const USUAL_REPAIRS = {
+  start: 'plainsong server -i {id}',
+  refill: 'plainsong apply',
+  recover: 'plainsong apply --recover',
+  usesApply: true,
+};
+
+/** @param {string} command @param {number} id @param {number[]} [lost] */
+const fillIn = (command, id, lost = []) => `\`${command.replaceAll('{id}', `${id}`).replaceAll('{lost}', lost.join(','))}\``;
+
+/** @param {number} id @param {Report} best @param {HostSetup} [setup] */
+function adviseOnDown(id, best, setup) {
+  const { start, refill, usesApply } = setup?.repairs ?? USUAL_REPAIRS;
+  /** @type {Texts} */
+  const starts = { service: `${fillIn(start, id)} on its host`, container: 'its container', demo: 'the key `r` in the demo’s terminal' };
+  const starting = `start it again with ${starts[setup?.supervisor ?? ''] ?? fillIn(start, id)}, and it will catch up by itself`;
+  const [leftBehindBy] = detailsOf(best, 'left_behind', id);
+  if (leftBehindBy === 'restore') return `if it has data from before a restore, move that aside first; then ${starting}`;
+  if (!leftBehindBy) return starting;
+  const refilling = usesApply
+    ? `run ${fillIn(refill, id)} where you keep the config`
+    : `set its old data aside there with ${fillIn(refill, id)}; then ${starting}`;
+  return `it has not joined since the recovery, so when its host is back, ${refilling}`;
+}
+
+/** Says how to go on if the majority does not return. @param {Report} best @param {HostSetup} [setup] @returns {Check[]} */
+function checkMajority(best, setup) {
+  const voters = best.replicas.filter(({ role }) => role !== 'learner');
+  const survivors = voters.filter(({ isUp }) => isUp);
+  if (best.leader || !survivors.length || 2 * survivors.length > voters.length || setup?.supervisor === 'demo') return [];
+  const { recover, usesApply } = setup?.repairs ?? USUAL_REPAIRS;
+  const [{ id }] = survivors;
+  const others = best.replicas.map((replica) => replica.id).filter((other) => other !== id);
+  const choice = survivors.length > 1 ? ', or the same for the survivor whose log reaches furthest' : '';
+  const step = usesApply
+    ? `run ${fillIn(recover, id)} where you keep the config`
+    : `stop the replicas that are left, and run ${fillIn(recover, id, others)}${choice}`;
+  const remedy = `wait for it if you can, because a recovery loses what only those hosts have; otherwise ${step}`;
+  return [{ level: 'problem', cause: 'the majority is down or cut off', remedy }];
+}
+
 /** Says what to do about each replica that is not well. @param {Report} best @param {Report[]} all @param {HostSetup} [setup] @returns {Check[]} */
 export function checkReplicas(best, all, setup) {
-  return best.replicas.flatMap((replica) => {
+  const failures = best.replicas.flatMap((replica) => {
     const { id } = replica;
     const { level, text } = describeReplica(replica, best, all);
     /** @type {Texts} */
-    const starts = {
-      service: `\`systemctl restart plainsong@${id}\` on its host`,
-      container: 'its container',
-      demo: 'the key `r` in the demo’s terminal',
-    };
-    /** @type {Texts} */
     const remedies = {
-      Down: `start it again with ${starts[setup?.supervisor ?? ''] ?? `\`plainsong server -i ${id}\``}, and it will catch up by itself`,
+      Down: adviseOnDown(id, best, setup),
       'Cut off': 'check the network, the firewalls and the host names between it and the others',
       'Disk full': 'free some space on its disk',
       'Slow disk': 'find out what else keeps its disk busy',
     };
     return remedies[text] ? [{ level, cause: `replica ${id}: ${text.toLowerCase()}`, remedy: remedies[text] }] : [];
   });
+  return [...failures, ...checkMajority(best, setup)];
 }
 
 /** One backup is enough to restore a cluster, so the newest counts. @param {Report[]} reports @param {HostSetup | undefined} setup @param {number} now @returns {Check[]} */

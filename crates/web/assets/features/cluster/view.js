@@ -63,9 +63,9 @@ function drawRow(row, replica, { best, all, used }) {
 
 /**
  * `usedId` returns the replica to which the chat is connected, or 0.
- * @param {Talk} talk @param {Link} link @param {{ history: import('./report.js').LeaderHistory, usedId(): number }} watch
+ * @param {Talk} talk @param {Link} link @param {{ history: import('./report.js').LeaderHistory, usedId(): number, knownSetup?: import('../admin/host-setup.js').HostSetup }} watch
  */
-export function openClusterView(talk, link, { history, usedId }) {
+export function openClusterView(talk, link, { history, usedId, knownSetup }) {
   const summary = el('p', { role: 'status' });
   const change = el('p', { className: 'hint', role: 'status' });
   const rows = el('tbody');
@@ -75,9 +75,9 @@ export function openClusterView(talk, link, { history, usedId }) {
   const dialog = showDialog('wide cluster', 'Cluster', summary, change, table, hint(ABOUT), upkeep);
   /** @type {Map<string, Probe>} */
   const probes = new Map();
-  /** @type {import('../admin/host-setup.js').HostSetup | undefined} */
-  let setup;
-  if (talk.profile.isAdmin) fetchHostSetup(talk).then((found) => (setup = found));
+  // Without a majority, the replica does not answer this.
+  let setup = knownSetup;
+  if (talk.profile.isAdmin) fetchHostSetup(talk).then((found) => (setup = found ?? setup));
   dialog.addEventListener('close', () => {
     probes.forEach((probe) => probe.stop());
     talk.schedule.showAll('cluster', false);
@@ -90,7 +90,8 @@ export function openClusterView(talk, link, { history, usedId }) {
     const failures = checkReplicas(best, all, setup);
     /** @type {Check[]} */
     let paging = [{ level: 'note', cause: 'checking your rooms' }];
-    if (describeCluster(best).level === 'problem') paging = [{ level: 'problem', cause: 'nobody is paged until the cluster serves again' }];
+    if (describeCluster(best).level === 'problem')
+      paging = [{ level: 'problem', cause: 'alerts over HTTP page after about 30 seconds, and missed heartbeats do not' }];
     else if (talk.hasQuorum && candidates.every((room) => rooms.get(room)?.reach))
       paging = checkPaging(
         best,

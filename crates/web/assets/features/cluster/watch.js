@@ -20,13 +20,15 @@ export function setUpClusterWatch(talk, { link }) {
   let askedDial = 0;
   /** Unknown until an admin has asked. The demo's user is one. @type {boolean | undefined} */
   let isDemo;
+  /** @type {import('../admin/host-setup.js').HostSetup | undefined} */
+  let knownSetup;
   /** @type {ReturnType<typeof openClusterView> | undefined} */
   let view;
   /** What the last draw has said. */
   let drawn = '';
 
   $('state').onclick = () => {
-    view = openClusterView(talk, link, { history, usedId: () => (talk.isUp ? talk.replica : 0) });
+    view = openClusterView(talk, link, { history, usedId: () => (talk.isUp ? talk.replica : 0), knownSetup });
     view.draw();
   };
 
@@ -34,7 +36,10 @@ export function setUpClusterWatch(talk, { link }) {
     [askedAt, askedDial] = [talk.now, link.dials];
     if (isDemo === undefined && talk.profile.isAdmin) {
       isDemo = false;
-      fetchHostSetup(talk).then((setup) => (isDemo = setup?.supervisor === 'demo'));
+      fetchHostSetup(talk).then((setup) => {
+        knownSetup = setup;
+        isDemo = setup?.supervisor === 'demo';
+      });
     }
     talk.ask(
       ['status'],
