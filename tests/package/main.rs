@@ -17,6 +17,7 @@ mod names;
 mod neighbours;
 mod network;
 mod orders;
+mod outage;
 mod program;
 #[path = "../released/programs.rs"]
 mod released_programs;

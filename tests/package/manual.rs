@@ -4,11 +4,12 @@ use crate::hosts::Hosts;
 
 const INSTALL: &str = include_str!("../../docs/hosting/install.md");
 const PROXY: &str = include_str!("../../docs/hosting/proxy.md");
-const PAGES: [&str; 12] = [
+const PAGES: [&str; 13] = [
     INSTALL,
     include_str!("../../docs/hosting/accounts.md"),
     include_str!("../../docs/hosting/backups.md"),
     include_str!("../../docs/hosting/certificates.md"),
+    include_str!("../../docs/hosting/outage.md"),
     include_str!("../../docs/hosting/paging.md"),
     PROXY,
     include_str!("../../docs/hosting/replicas.md"),

@@ -104,7 +104,7 @@ impl Year {
 }
 
 /// A certificate for the names on the page.
-fn certificate(days: u32) -> (String, String) {
+pub fn certificate(days: u32) -> (String, String) {
     let names = ["chat.example", "host1.chat.example", "host2.chat.example", "host3.chat.example"].map(str::to_owned);
     let key = rcgen::KeyPair::generate().expect("a key");
     let mut params = rcgen::CertificateParams::new(names).expect("good names");
@@ -193,7 +193,7 @@ fn a_year_of_operation_by_the_manual_loses_no_message() {
 }
 
 /// Plays DNS: makes the names lead to the hosts' addresses in this network.
-fn set_names(hosts: &Hosts, network: u8) {
+pub fn set_names(hosts: &Hosts, network: u8) {
     let lines = [1, 2, 3].map(|id| format!("{} host{id}.chat.example chat.example\n", address(network, id)));
     for host in hosts.all() {
         fs::write(host.at("etc/hosts"), lines.concat()).expect("written");
