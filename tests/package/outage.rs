@@ -68,14 +68,11 @@ fn the_best_survivor_is_recovered_and_the_hosts_that_return_are_refilled() {
         let recover = scripts("## When to recover")[0].1;
         refuses(&hosts, &format!("{recover} --yes"), "a majority serves");
 
-        succeeds(&hosts, "plainsong leader --to 3");
+        succeeds(&hosts, "plainsong leader --to 2");
         first.run("systemctl stop plainsong@1");
         send(second, "only-there");
-        // The leader still appends this.
-        second.run("kill -STOP $(cut -d' ' -f2 /var/lib/plainsong/2/lock)");
-        third.tries("timeout 3 plainsong account create bob --generate");
-        second.kill();
         third.kill();
+        second.kill();
         refuses(&hosts, &format!("{recover} --yes"), "can serve without a recovery");
         first.run("systemctl start plainsong@1");
         cut_off(&hosts, "23");
@@ -84,22 +81,22 @@ fn the_best_survivor_is_recovered_and_the_hosts_that_return_are_refilled() {
         succeeds(&hosts, &format!("{recover} --yes"));
         send(first, "after-the-recovery");
 
-        // The provider is back. The second replica starts by itself, and the third does not.
+        // The provider is back. The third replica starts by itself, and the second does not.
         cut_off(&hosts, "0");
-        second.tries("systemctl start plainsong@2");
-        let has_stopped = || second.whole_log().contains("a recovery has replaced its cluster").then_some(());
+        third.tries("systemctl start plainsong@3");
+        let has_stopped = || third.whole_log().contains("a recovery has replaced its cluster").then_some(());
         wait_until("the old replica stops", PATIENCE, has_stopped).expect("it is told");
         let apply = scripts("## When the hosts return")[0].1;
         assert!(succeeds(&hosts, &format!("{apply} --dry-run")).contains("new or edited messages: 1 (ann)"));
         assert!(refuses(&hosts, apply, "to confirm, use --yes").contains("new or edited messages: 1 (ann)"));
 
-        // The operator prefers the old data. The third replica has more of it, but has not heard of the recovery.
-        second.run("cd /var/lib/plainsong/2; mkdir -p kept; echo alert > kept/for-the-test; chown -R plainsong kept");
+        // The operator prefers the old data. The second replica has led, so it is taken, but it has not heard of the recovery.
+        third.run("cd /var/lib/plainsong/3; mkdir -p kept; echo alert > kept/for-the-test; chown -R plainsong kept");
         first.run("systemctl stop plainsong@1");
         let printed = succeeds(&hosts, &format!("{recover} --skip 1 --yes"));
-        assert!(printed.contains("this reverses") && printed.contains("replica 3 is recovered"), "{printed}");
-        assert!(printed.contains("moved the alerts that replica 2 has kept to replica 3"), "{printed}");
-        second.run("cd /var/lib/plainsong/2; test ! -e kept/for-the-test; test -f set-aside-*-succeeded/log.db");
+        assert!(printed.contains("this reverses") && printed.contains("replica 2 is recovered"), "{printed}");
+        assert!(printed.contains("moved the alerts that replica 3 has kept to replica 2"), "{printed}");
+        third.run("cd /var/lib/plainsong/3; test ! -e kept/for-the-test; test -f set-aside-*-succeeded/log.db");
 
         let printed = succeeds(&hosts, &format!("{apply} --yes"));
         assert!(

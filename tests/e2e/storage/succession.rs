@@ -85,6 +85,7 @@ fn old_replicas_stop_also_after_a_restart_and_can_be_refilled() {
         assert!(says(&cluster, 0, &["log", "-i", "2"]).contains("|after\n"), "{mode}");
         assert!([1, 2].iter().all(|id| cluster.data_dir(*id).join("kept/stays").exists()));
         cluster.kill(3).expect("it ran");
+        cluster.await_leader().expect("the others go on");
         assert!(!says(&cluster, 0, &["status"]).contains("has not joined"), "{mode}");
     }
 }
