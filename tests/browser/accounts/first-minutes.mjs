@@ -198,7 +198,7 @@ test('from an empty directory to an acknowledged page, and through the loss of r
   await row('You use this one').getByText('Up').waitFor();
   await look(ann, 'failover');
   kill(other);
-  await sees(ann, 'If one more fails, chat and paging stop.');
+  await sees(ann, 'If one more fails, the chat stops.');
 
   await until('the monitor is answered', () => execSync(`${alert} || true`, { cwd, env, stdio: 'pipe' }).includes('ok|trigger'));
   await until('its page has arrived', () => phone.pages.some(({ title }) => !title.includes('Test page')));
@@ -218,5 +218,5 @@ test('from an empty directory to an acknowledged page, and through the loss of r
   await look(bob, 'no-majority-phone');
   assert.equal(await dialog(bob).getByText('Backups').count(), 0, 'only admins see that');
   typeIn(`plainsong server -i ${third}`);
-  await sees(ann, 'If one more fails, chat and paging stop.');
+  await sees(ann, 'If one more fails, the chat stops.');
 });

@@ -38,6 +38,7 @@ pub mod offer;
 pub mod operator;
 pub mod operator_reply;
 pub mod paging;
+pub mod succession;
 #[cfg(test)]
 #[path = "../../../testkit/src/wire.rs"]
 pub mod testkit;

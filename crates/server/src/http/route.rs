@@ -51,6 +51,8 @@ pub enum Route {
     PagingHealth,
     /// Report the metrics for Prometheus.
     Metrics,
+    /// Tell another replica which clusters this one's has replaced, and learn the same of it.
+    Succession,
 }
 
 impl Route {
@@ -67,10 +69,14 @@ impl Route {
             | Self::Calendar(_)
             | Self::Picture(_)
             | Self::FileOf(_) => true,
-            Self::Offer => false,
-            Self::File(_) | Self::FileLimit | Self::Preflight | Self::Health | Self::PagingHealth | Self::Metrics => {
-                false
-            }
+            Self::File(_)
+            | Self::FileLimit
+            | Self::Preflight
+            | Self::Health
+            | Self::PagingHealth
+            | Self::Metrics
+            | Self::Offer
+            | Self::Succession => false,
         }
     }
 
@@ -98,6 +104,7 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
         ["", "health"] => (Route::Health, "GET, HEAD"),
         ["", "health", "paging"] => (Route::PagingHealth, "GET, HEAD"),
         ["", "metrics"] => (Route::Metrics, "GET, HEAD"),
+        ["", "cluster", "succession"] => (Route::Succession, "POST"),
         ["", "files"] => (Route::FileLimit, "GET, HEAD"),
         ["", "files", id] => (Route::FileOf(id_in(id).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
         // `ops` is the room `#ops`, and so is `%23ops`.

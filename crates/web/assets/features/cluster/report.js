@@ -51,7 +51,7 @@ export function describeReplica({ id, isUp }, best, all) {
 
 /** @param {number} spare */
 const describeSpare = (spare) =>
-  spare > 0 ? `The cluster can survive ${counting(spare, 'more failure')}.` : 'If one more fails, chat and paging stop.';
+  spare > 0 ? `The cluster can survive ${counting(spare, 'more failure')}.` : 'If one more fails, the chat stops.';
 
 /** Says whether the cluster serves, and how many failures it survives. @param {Report} report @returns {{ level: Level, text: string }} */
 export function describeCluster(report) {
@@ -59,7 +59,7 @@ export function describeCluster(report) {
   const up = voters.filter(({ isUp }) => isUp);
   const needed = Math.floor(voters.length / 2) + 1;
   const count = `${up.length} of ${counting(voters.length, 'replica')} ${up.length === 1 ? 'is' : 'are'} up`;
-  const stopped = 'Chat and paging have stopped, but nothing that was sent is lost.';
+  const stopped = 'The chat has stopped, but nothing that was sent is lost, and alerts still page.';
   if (up.length < needed) return { level: 'problem', text: `Only ${count}, and ${needed} are needed. ${stopped}` };
   if (up.filter(({ id }) => !detailsOf(report, 'disk', id).includes('full')).length < needed)
     return { level: 'problem', text: `Too many disks are full. ${stopped}` };
