@@ -143,8 +143,11 @@ impl Outage {
         }
         let created = request(&mut world, &format!("integration|{ALERT_ROOM}|create|page|uptime"));
         let login = format!("key|page||{}", created.rsplit('|').next().expect("a key"));
-        // A crash may take back the last second of a state.
-        world.run_for(2 * SECOND);
+        // A real setup is old enough to be in the durable state of each replica.
+        world.run_for(1_500 * MS);
+        for host in 0..plan.hosts {
+            world.save_state(host, world.hosts[host].stores.thread.committed);
+        }
         if let Some((room, until)) = plan.hold {
             request(&mut world, &format!("maintenance|{room}|{}s", until / SECOND));
         }

@@ -101,7 +101,7 @@ impl World {
 
 impl Pipe {
     fn on_line(&mut self, line: &str) {
-        let reply = match Vec::from_iter(line.split('|'))[..] {
+        let reply = match Vec::from_iter(line.split('|').skip_while(|field| field.starts_with('@')))[..] {
             _ if self.reply.is_some() => return,
             ["ok", ..] => Reply::Ok,
             ["retry", "UNKNOWN", ..] => Reply::Unknown,
