@@ -260,6 +260,10 @@ features! {
     PagingAlone = 21,
     /// A restore can make a room private, whoever owns it.
     RestoredPrivacy = 21,
+    /// A page can fail because the operator's account has not accepted the service's terms.
+    UnacceptedTerms = 21,
+    /// `@pager` asks a person to test a phone that has had no tap for a long time.
+    TestRequests = 21,
 }
 
 #[cfg(test)]

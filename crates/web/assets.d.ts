@@ -204,6 +204,8 @@ type Card = {
   from: string;
   triggeredAt: number;
   firing: number;
+  /** The id at which it last got a new alert or a higher severity, or 0. */
+  grown?: number;
   traits: string[];
   alerts: CardAlert[];
   snooze?: { by: string; until: number };
@@ -230,8 +232,8 @@ type Incident = {
   seen?: Gravity;
   card?: Card;
 };
-/** How bad an incident is. The number of `firing` alerts is known only with its card. */
-type Gravity = { severity?: Incident['severity']; firing?: number };
+/** How bad an incident is. All but the severity is known only with its card. */
+type Gravity = { severity?: Incident['severity']; firing?: number; grown?: number };
 /** How bad incidents were when the person saw them, by their ids. */
 type Seen = Record<number, Gravity | undefined>;
 /** The result of an answer. The incidents that were `leftOut` had worsened. */
@@ -240,8 +242,14 @@ type Outcome = { problem: string; count: number; leftOut: number[] };
 type Shift = { name: string; from: number; until: number };
 /** An absence of `name`. For planned maintenance, which is a `Shift`, `name` has planned it. */
 type Absence = Shift & { id: string };
-/** An `override`, a `swap` or an `absence`. Only a swap has two periods. */
-type ScheduleEntry = { id: string; kind: string; author: string; isOutdated: boolean; periods: (Shift & { replaced?: string })[] };
+/** An `override`, a `swap` or an `absence`. Only a swap has two periods. One `isVoided` if a later absence takes some of its time. */
+type ScheduleEntry = {
+  id: string;
+  kind: string;
+  author: string;
+  isOutdated: boolean;
+  periods: (Shift & { replaced?: string; isVoided?: boolean })[];
+};
 /** What `schedule` adds to a room's shifts. Each of the `backups` is unbroken. In the times `held`, paging hours hold every page. */
 type Outlook = { backups: Shift[]; absences: Absence[]; planned: Shift[]; held?: Shift[] };
 /** The length of a rotation's shifts, and the start of the first, as the protocol has them. */

@@ -12,6 +12,7 @@ mod duty;
 mod flaps;
 mod forms;
 mod full_rooms;
+mod growth;
 mod heartbeats;
 mod histories;
 mod hooks;
@@ -26,8 +27,10 @@ mod short_steps;
 mod steps;
 mod story;
 mod targets;
+mod test_requests;
 mod three_rules;
 mod urgency;
+mod waiting;
 
 use crate::{Due, DueWork, Read, reads};
 use proptest::prelude::*;

@@ -19,7 +19,7 @@
 
 use std::sync::OnceLock;
 
-use chat::{AccountChange, Command, FLOOR_FORMAT, Feature, NEWEST_FORMAT};
+use chat::{AccountChange, Command, FLOOR_FORMAT, Feature, LeaderEntry, LeaderRecord, NEWEST_FORMAT};
 use plainsong_consensus::Format;
 
 /// The oldest format at which a cluster serves. Every replica that passes the handshake reads it.
@@ -46,6 +46,7 @@ fn required_feature(command: &Command) -> Option<Feature> {
         Command::Change { change, .. } => change.feature(),
         Command::Operator { change: AccountChange::MakePrivate, .. } => Some(Feature::RestoredPrivacy),
         Command::Kept(_) => Some(Feature::PagingAlone),
+        Command::Paging(LeaderEntry { record: LeaderRecord::AskForTest(_), .. }) => Some(Feature::TestRequests),
         _ => None,
     }
 }

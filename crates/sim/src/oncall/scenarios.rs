@@ -7,10 +7,12 @@ mod duty;
 mod floods;
 mod keys;
 mod outages;
+mod phone_tests;
 mod phones;
 mod targets;
 mod verdicts;
 mod visibility;
+mod waiting;
 
 use chat::Quota;
 use plainsong_consensus::Mode;

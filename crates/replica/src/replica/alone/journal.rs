@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 use chat::{Gap, KeptAlert, KeptEntry, Millis, Urgency};
 use plainsong_consensus::{Member, ReplicaId};
 
-use super::{ALONE_AFTER, KeptAction};
+use super::context::ALONE_AFTER;
+use super::messages::{KeptAction, KeptId};
 
 /// The limits on the alerts of all senders. They are fewer than the idempotency keys that the state remembers for one.
 const ALERTS: Size = Size { count: 1_000, bytes: 4 << 20 };
@@ -20,10 +21,6 @@ pub const BYTES_MAX: usize = ALERTS.bytes + OTHERS.bytes;
 const AGE_MAX: Duration = Duration::from_hours(7 * 24);
 /// After a start, the peers get at least this long to appear.
 const START_WAIT: Duration = Duration::from_secs(10);
-
-/// The name of an entry's file. Names are unique among all replicas, and sort in the order of the entries.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct KeptId(pub String);
 
 /// Why a request is not kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,9 +9,11 @@
 //!
 //! The three ways run side by side, and any of them may be repeated. So an alert can page twice, but is not lost.
 
+mod context;
 pub mod draft;
 mod journal;
 pub(super) mod keepers;
+mod messages;
 mod offers;
 mod outage;
 mod replay;
@@ -26,59 +28,27 @@ use plainsong_consensus::ReplicaId;
 use super::context::Context;
 use super::events::Action;
 use super::paging::cluster_watch;
-use super::tasks::{LeaderTask, TaskContext, TaskReply};
+use super::tasks::{LeaderTask, TaskReply};
 use crate::machine::format_of;
 use crate::wire::PeerLine;
 use crate::wire::paging::PagingLine;
+pub use context::ALONE_AFTER;
+use context::{Cx, Source, now};
+pub use journal::BYTES_MAX as KEPT_BYTES_MAX;
 use journal::Journal;
 pub(crate) use journal::Refusal;
-pub use journal::{BYTES_MAX as KEPT_BYTES_MAX, KeptId};
+pub use messages::{KeptAction, KeptEvent, KeptId};
 use offers::Offers;
+pub use offers::offer_time;
 use outage::Outage;
-use replay::{Progress, Replay, Source};
+use replay::{Progress, Replay};
 
-/// How long the cluster gets to store an alert, or to show that it serves, before this replica pages alone.
-pub const ALONE_AFTER: Duration = Duration::from_secs(30);
 /// The pause after this replica has failed to log what it has kept.
 const REPLAY_PAUSE: Duration = Duration::from_secs(1);
 /// While kept entries are being logged at least this often, nothing is paged alone.
 const PROGRESS_MAX: Duration = Duration::from_secs(3);
 /// The most offers of peers that are logged at a time.
 const GUESTS_MAX: usize = 4;
-
-type Cx<'a> = TaskContext<'a, Source>;
-
-/// An input that concerns kept entries.
-#[derive(Debug)]
-pub enum KeptEvent {
-    /// What this replica has found at its start.
-    Loaded {
-        /// The files of kept entries, each with its content.
-        files: Vec<(KeptId, String)>,
-        /// The time of the log's last entry.
-        last_entry: Millis,
-    },
-    /// [`KeptAction::Write`] has ended, whether or not the disk took it.
-    Written(KeptId),
-    /// [`KeptAction::Offer`] has ended, with or without a proven `ok` from this cluster.
-    OfferEnded(bool),
-    /// A peer has offered these entries. [`KeptAction::Answer`] has the same number.
-    Offered(u64, Vec<KeptEntry>),
-}
-
-/// An action that concerns kept entries.
-#[derive(Debug)]
-pub enum KeptAction {
-    /// Create or replace this file, and report [`KeptEvent::Written`] if the disk gets to it.
-    Write(KeptId, String),
-    /// Delete these files.
-    Delete(Vec<KeptId>),
-    /// Offer these entries at a peer's web port, and report exactly one [`KeptEvent::OfferEnded`]. Without any, it asks whether the peer
-    /// serves.
-    Offer(ReplicaId, Vec<KeptEntry>),
-    /// Tell the peer whether this replica serves, and has logged all that was offered.
-    Answer(u64, bool),
-}
 
 /// Keeps entries, gets them into the log, and decides when the pager works on a draft.
 #[derive(Debug)]
@@ -146,7 +116,8 @@ impl Alone {
         self.advance(cx);
     }
 
-    pub fn on_offered(&mut self, cx: &mut Cx<'_>, number: u64, entries: Vec<KeptEntry>) {
+    pub fn on_offered(&mut self, cx: &mut Cx<'_>, number: u64, mut entries: Vec<KeptEntry>) {
+        offers::drop_outdated_gap(&mut entries, now(cx));
         let can_serve = outage::is_served(cx) && !cx.is_stopping;
         if !can_serve || entries.is_empty() || self.replays.len() > GUESTS_MAX {
             return act(cx, KeptAction::Answer(number, can_serve && entries.is_empty()));
@@ -299,10 +270,6 @@ impl LeaderTask for Alone {
         replay.expect("a replay lasts until its writes have ended").on_reply(is_logged);
         self.advance(cx);
     }
-}
-
-fn now(cx: &Context) -> Millis {
-    Millis(cx.agreed_time())
 }
 
 fn act(cx: &mut Cx<'_>, action: KeptAction) {

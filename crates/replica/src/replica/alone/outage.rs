@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use chat::Millis;
 use plainsong_consensus::Index;
 
-use super::{ALONE_AFTER, now};
+use super::context::{ALONE_AFTER, now};
 use crate::replica::context::Context;
 
 /// The disks of a majority hang if a write takes this long.
