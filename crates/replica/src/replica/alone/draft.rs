@@ -16,6 +16,8 @@ const DRAFT_BYTES_MAX: usize = 3 * BYTES_MAX;
 const ENTRY_BYTES: usize = 512;
 /// How long a leader waits for the pages and taps that a replica has announced.
 const EXPECTED_MAX: Duration = Duration::from_secs(10);
+/// How long it waits after its own draft for a peer that has yet to return, and so could announce nothing.
+const REJOIN_MAX: Duration = Duration::from_secs(3);
 
 /// A job for the thread that holds the state. That thread builds the draft when it is needed, and again after each change of the state.
 #[derive(Debug)]
@@ -51,6 +53,8 @@ pub(crate) struct Draft {
     pub jobs: Vec<DraftJob>,
     /// The replicas that have pages or taps to log, and when each has said so.
     expected: BTreeMap<ReplicaId, Instant>,
+    /// Until when peers may still return from the outage for which the last draft was made.
+    rejoin_ends: Option<Instant>,
 }
 
 impl Draft {
@@ -66,7 +70,8 @@ impl Draft {
         self.scopes += u64::from(self.scope.replace(scope) != Some(scope));
     }
 
-    pub(super) fn close(&mut self) {
+    pub(super) fn close(&mut self, lacks_peer: bool, now: Instant) {
+        self.rejoin_ends = lacks_peer.then(|| now + REJOIN_MAX);
         self.scope = None;
         self.bytes = 0;
         self.jobs.push(DraftJob::Close);
@@ -92,7 +97,8 @@ impl Draft {
 
     /// Returns whether a replica that has led `since` that time must still wait for kept pages and taps.
     pub fn holds_up_leader(&self, since: Instant, now: Instant) -> bool {
-        !self.is_open() && self.expected.values().any(|announced| now < since.max(*announced) + EXPECTED_MAX)
+        let is_announced = self.expected.values().any(|announced| now < since.max(*announced) + EXPECTED_MAX);
+        !self.is_open() && (is_announced || self.rejoin_ends > Some(now))
     }
 }
 

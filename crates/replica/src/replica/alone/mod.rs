@@ -218,17 +218,18 @@ impl Alone {
             has_restarted: !cx.cluster.was_in_contact,
             is_outdated: self.outage.is_outdated(now(cx)),
         };
-        let is_needed = scope.pages_open || scope.pages_kept;
+        let is_needed = self.outage.reads_taps_alone(cx) || scope.pages_kept;
         let may_page = !cx.is_stopping && !is_removed(cx) && !self.is_progressing(at);
         if cx.draft.is_open() && (!is_needed || !may_page || cx.draft.is_full()) {
-            cx.replica().draft.close();
+            let lacks_peer = cx.cluster.addresses().keys().any(|id| *id != cx.id() && !cx.cluster.links.contains(*id));
+            cx.replica().draft.close(lacks_peer, at);
         }
         if !is_needed || !may_page {
             return;
         }
         if !cx.draft.is_open() {
             log::warn!(
-                "no majority has stored anything for {} seconds, so this replica pages alone",
+                "no majority stores anything, so this replica pages alone once that has lasted {} seconds",
                 ALONE_AFTER.as_secs()
             );
             let entries = Vec::from_iter(self.journal.entries().map(|(_, entry)| entry.clone()));

@@ -12,6 +12,9 @@ use crate::replica::context::Context;
 const HANG_MIN: Duration = Duration::from_secs(5);
 /// After this long, the peers are asked whether they serve. An election is over by then.
 const ASK_AFTER: Duration = Duration::from_secs(5);
+/// How long the pager reads taps into a draft before it goes on with the open incidents. Within this time, a write that has found no
+/// majority is repeated, and Pushover is polled.
+const TAPS_TIME: Duration = Duration::from_secs(8);
 /// A state is outdated after this long without a leader.
 const OUTDATED_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 
@@ -70,9 +73,14 @@ impl Outage {
 
     /// Returns whether this replica goes on with the open incidents. It leaves that to a leader that it still hears.
     pub fn goes_on_alone(&self, cx: &Context) -> bool {
+        self.reads_taps_alone(cx) && self.has_lasted(ALONE_AFTER, cx.now.at)
+    }
+
+    /// Returns whether it does so, or soon will. Somebody may have tapped since the last entry.
+    pub fn reads_taps_alone(&self, cx: &Context) -> bool {
         let is_silent = |leader| cx.cluster.blocking_voter.is_some_and(|(voter, _)| voter == leader);
         let follows = cx.destination().is_some_and(|(_, leader)| leader != cx.id() && !is_silent(leader));
-        cx.cluster.was_in_contact && !follows && self.has_lasted(ALONE_AFTER, cx.now.at)
+        cx.cluster.was_in_contact && !follows && self.has_lasted(ALONE_AFTER - TAPS_TIME, cx.now.at)
     }
 
     /// Returns whether to page about the outage itself now, which happens once.
