@@ -274,6 +274,13 @@ impl Alone {
             return None;
         }
         let read_by = tapped.tapped? + TAP_MAX;
+        // A page counts as answered if the tap on an older one is read after it. If that one was less urgent, the alert rings again.
+        let overtakes = |older: &Ring| {
+            !older.is_critical && older.tapped.is_some_and(|at| tapped.at < at + TAP_MAX && at < read_by)
+        };
+        if tapped.is_critical && self.rings_of(alert).any(overtakes) {
+            return None;
+        }
         let has_kept = |process: Process| {
             let is_earlier = |one: &&Request| one.alert == alert && one.ended + IN_FLIGHT_MAX < tapped.at;
             let last = self.requests.iter().rfind(|one| one.alert == alert && one.holder == process);
@@ -295,7 +302,12 @@ impl Alone {
 
     /// A page is *extra* if it comes sooner than the next step would under a leader. A host also makes only so many rounds.
     fn check_extra_pages(&self, plan: &Plan, alert: usize, host: usize) -> Vec<&'static str> {
-        let rings = Vec::from_iter(self.rings_of(alert).filter(|ring| ring.sender.0 == host && !ring.is_retry));
+        // The page for another alert also lists those for which its person has been paged before.
+        let may_be_listed = |ring: &Ring| {
+            ring.alerts.len() > 1 && self.rings_of(alert).any(|old| old.at < ring.at && old.account == ring.account)
+        };
+        let is_step = |ring: &&Ring| ring.sender.0 == host && !ring.is_retry && !may_be_listed(ring);
+        let rings = Vec::from_iter(self.rings_of(alert).filter(is_step));
         let restarts = self.lives_of(host).count() - 1;
         let worsens = usize::from(plan.monitors[alert].worsens.is_some());
         let is_extra = |[one, next]: &&[&Ring; 2]| next.at + IN_FLIGHT_MAX < one.at + plan.escalate;
