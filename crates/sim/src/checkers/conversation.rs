@@ -23,7 +23,8 @@ use super::{Invariant, Model, Paging, ensure, fail};
 use crate::world::Time;
 
 /// The first fields of the data lines that are compared with the model.
-const PREDICTED_LINES: &str = "activity alert callers card card_snooze chat contact device group hold hours hours_for incident \
+const PREDICTED_LINES: &str = "override_voided reach_tested \
+    activity alert callers card card_snooze chat contact device group hold hours hours_for incident \
     incident_event incident_summary integration later link maintenance member oncall override past person picture picture_part profile \
     reach reading reset room rotation service shift star status then thread traits turns unmatched user";
 
