@@ -98,10 +98,10 @@ impl Survivor {
         kept_actions(self.wait(0))
     }
 
-    /// Returns the scope of the pager's first query to the draft in that time.
+    /// Returns the scope of the pager's first query to a draft that may page, in that time.
     fn scope_within(&mut self, seconds: u64) -> Option<DraftScope> {
         self.wait(seconds).into_iter().find_map(|action| match action {
-            Action::State(StateJob::Draft(DraftJob::Query(.., scope))) => Some(scope),
+            Action::State(StateJob::Draft(DraftJob::Query(.., scope))) if scope != DraftScope::default() => Some(scope),
             _ => None,
         })
     }

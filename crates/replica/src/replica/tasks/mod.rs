@@ -130,6 +130,11 @@ impl<Tag> TaskContext<'_, Tag> {
         self.cx.send_to_peer(to, line);
     }
 
+    /// Returns the tags of the reads and writes that have had no reply yet.
+    pub fn pending(&self) -> impl Iterator<Item = &Tag> {
+        self.pending.values()
+    }
+
     /// Returns whether an account is logged in at any replica.
     pub fn is_online(&self, name: &Name) -> bool {
         self.online.is_online(name.as_str(), |id| self.cx.cluster.is_silent(id))

@@ -41,7 +41,7 @@ use ntfy::Ntfy;
 pub(super) use pushover::PUSHOVER_PAUSE;
 use pushover::Pushover;
 pub(crate) use service::Requester;
-use service::{read, write};
+use service::{read, repeat_pending_writes, write};
 use signer::Signer;
 
 /// The connections to both services, with the subscription.
@@ -63,6 +63,8 @@ pub(crate) struct Channels {
     is_reading: bool,
     /// Whether this replica led at the last tick.
     was_leader: bool,
+    /// Whether it had a draft then.
+    had_draft: bool,
     /// The results that the pager has yet to take.
     pub ended_pages: Vec<(PageId, ContactMethod, PageResult)>,
     /// The results that their sessions have yet to get.
@@ -132,6 +134,11 @@ impl Channels {
         // A new leader logs ntfy's server before any phone can be tested there.
         let is_leader = cx.is_active_leader();
         if std::mem::replace(&mut self.was_leader, is_leader) != is_leader {
+            self.next_read = None;
+        }
+        let has_draft = cx.draft.is_open();
+        if !std::mem::replace(&mut self.had_draft, has_draft) && has_draft {
+            repeat_pending_writes(cx);
             self.next_read = None;
         }
         if !self.is_reading && self.next_read.is_none_or(|due| due <= at) {

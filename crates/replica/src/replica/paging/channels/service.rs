@@ -42,3 +42,14 @@ pub(super) fn read(cx: &mut Cx<'_>, tag: PhoneTag, read: impl Read) {
 pub(super) fn write(cx: &mut Cx<'_>, entry: PhoneEntry) {
     cx.write(Tag::Phone(PhoneTag::Write(entry.clone())), &Command::Phone(Box::new(entry)));
 }
+
+/// Gives a new draft the receipts and taps whose writes still wait, as they do for disks that hang.
+pub(super) fn repeat_pending_writes(cx: &mut Cx<'_>) {
+    let pending = cx.pending().filter_map(|tag| match tag {
+        Tag::Phone(PhoneTag::Write(entry)) => Some(entry.clone()),
+        _ => None,
+    });
+    for entry in Vec::from_iter(pending) {
+        cx.write_unawaited(&Command::Phone(Box::new(entry)));
+    }
+}
