@@ -288,7 +288,9 @@ impl Host {
 
     fn end(&self, signal: Signal) {
         // Neither nsenter nor chroot nor setpriv stay: they become the next program.
-        if let Some(mut replica) = self.replica.lock().expect("nobody panics").take() {
+        if let Some(mut replica) = self.replica.lock().expect("nobody panics").take()
+            && replica.try_wait().expect("our own child").is_none()
+        {
             kill_process(Pid::from_child(&replica), signal).expect("it is our child");
             let ended = wait_until("a replica ends", PATIENCE, || replica.try_wait().expect("it is our child"));
             ended.expect("it ends in time");
