@@ -21,9 +21,9 @@ fn lines_of(team: &mut Team, request: &str, word: &str) -> Vec<String> {
 #[ignore = "slow"]
 fn a_target_is_on_call_for_everybody_while_the_whole_rotation_is_absent() {
     let mut team = Team::new(&["rotation|bob,carol", "then|2|dave", "callers|anyone", "escalate|1h"]);
-    team.by("carol").expect("absence||1h", "ok|absence*");
+    team.by("carol").expect("absence||1h", "ok|absence|*");
     team.assert_order("", "bob,dave,carol", "*");
-    team.by("bob").expect("absence||2h", "ok|absence*");
+    team.by("bob").expect("absence||2h", "ok|absence|*");
     team.assert_order("", "dave,bob,carol", "*");
 
     await_notice(&mut team, "dave is now on call");
@@ -49,8 +49,8 @@ fn the_person_of_a_target_room_comes_last_outside_its_paging_hours() {
         team.by("anna").expect(&format!("set|#dev|{setting}"), "ok|set|#dev");
     }
     team.set("then|1|#dev");
-    team.assert_order("2055-01-12T02:00[Europe/Berlin]", "anna,bob,dave", "2055-01-12T07:00:00*");
-    team.assert_order("2055-01-12T12:00[Europe/Berlin]", "anna,dave,bob", "2055-01-12T19:00:00*");
+    team.assert_order("2055-01-12T02:00[Europe/Berlin]", "anna,bob,dave", "2055-01-12T07:00:00.000Z");
+    team.assert_order("2055-01-12T12:00[Europe/Berlin]", "anna,dave,bob", "2055-01-12T19:00:00.000Z");
 }
 
 #[test]
@@ -59,14 +59,14 @@ fn an_absence_marks_the_override_that_it_voids_and_a_later_cover_is_warned_of() 
     let mut team = Team::new(&["rotation|bob,carol"]);
     team.by("dave").expect("override|#ops|dave|2055-01-04|2055-01-08", "ok|override|#ops");
     await_notice(&mut team, "dave added an override");
-    team.by("dave").expect("absence|2055-01-06|2055-01-12", "ok|absence*");
+    team.by("dave").expect("absence|2055-01-06|2055-01-12", "ok|absence|*");
     await_notice(&mut team, "the absence voids the override of dave");
     let voided = lines_of(&mut team, "oncall|#ops", "override_voided");
-    assert_lines(&voided, &["override_voided|2055-01-06T*|2055-01-08T*"]);
+    assert_lines(&voided, &["override_voided|2055-01-06T00:00:00.000Z|2055-01-08T00:00:00.000Z"]);
 
     team.by("bob").expect("override|#ops|dave|2055-01-10|2055-01-11", "ok|override|#ops");
     await_notice(&mut team, "Warning: dave is on call while absent from 2055-01-06");
     let entries = lines_of(&mut team, "schedule|#ops|entries", "entry");
-    let overrides = Vec::from_iter(entries.into_iter().filter(|line| field(line, 2) == "override"));
-    assert_lines(&overrides, &["entry|*|voided", "entry|*|current"]);
+    let overrides = entries.iter().filter(|line| field(line, 2) == "override");
+    assert_eq!(Vec::from_iter(overrides.map(|line| field(line, 8))), ["voided", "current"]);
 }

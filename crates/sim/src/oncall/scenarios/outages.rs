@@ -253,6 +253,7 @@ fn an_overdue_job_gets_more_time_after_an_outage_of_the_cluster_but_not_after_a_
         (0..hosts).for_each(|host| world.start(host));
         world.run_for(grace * SECOND);
         assert!(!world.names_in_events("triggered").contains(&"anna"));
-        world.await_condition(5 * SECOND, |world| world.names_in_events("triggered").contains(&"anna"));
+        // A leader that has been alone waits up to 3 seconds for the taps that a returning peer may bring.
+        world.await_condition(8 * SECOND, |world| world.names_in_events("triggered").contains(&"anna"));
     }
 }

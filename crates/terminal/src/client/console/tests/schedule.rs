@@ -137,8 +137,9 @@ fn the_schedule_marks_a_voided_override_and_dates_each_test() {
     let mut alice = in_berlin();
     alice.types("/oncall\r");
     let period = "2027-01-12T22:00:00.000Z|2027-01-13T06:00:00.000Z";
-    let data = [format!("override|bob|{period}"), format!("override_voided|{period}"), "oncall|bob|0".to_owned()];
-    let shown = alice.receives_reply(&data.each_ref().map(String::as_str), OkLine::Later("oncall|#ops|-"));
+    let (cover, voided) = (format!("override|bob|{period}"), format!("override_voided|{period}"));
+    let data = ["rotation|bob|||5m|1h", &cover, &voided, "oncall|bob|0"];
+    let shown = alice.receives_reply(&data, OkLine::Later("oncall|#ops|-"));
     assert!(shown.contains("voided by an absence from Tue 2027-01-12 23:00 until"), "{shown}");
     assert_eq!(alice.types(""), ["contact|#ops"]);
     let data = ["reach|bob|ntfy|ntfy", "reach_tested|bob|ntfy|2026-12-01T23:30:00.000Z"];
