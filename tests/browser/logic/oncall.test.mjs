@@ -265,7 +265,7 @@ test('the saved copy has its age, claims no paging, yields to the cluster, and i
   const label = () => describeIncident(ann.talk, ann.talk.incidents.open[0], now).label;
   assert.equal(label(), 'Triggered, last paged bob');
   ann.talk.cutOff('NO_QUORUM');
-  assert.equal(label(), 'Triggered, paging has stopped');
+  assert.equal(label(), 'Triggered, no majority');
   ann.talk.savedOnCall.update(now + 300_000);
   assert.equal(describeAge(ann.talk.savedOnCall.currentAt, now + 300_000), '13:00 (5 minutes ago)');
   assert.equal(describeOnCall(ann.talk.schedule.rooms.get('#ops'), now), 'On call: bob · Backup: ann');

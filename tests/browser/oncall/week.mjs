@@ -318,7 +318,7 @@ async function loseMajority({ page, newcomer, look, press, type, unresolved }) {
   await press(button(page, '1 incident'));
   await look('degraded');
   await order('kill', 2);
-  await row(page, 'the shop is down').getByText('Triggered, paging has stopped').waitFor();
+  await row(page, 'the shop is down').getByText('Triggered, no majority').waitFor();
   await press(page.getByLabel('Select all'));
   await press(forSelected(page, 'acknowledge'));
   await page.goBack();
@@ -326,7 +326,9 @@ async function loseMajority({ page, newcomer, look, press, type, unresolved }) {
   await press(button(page, '1 incident'));
 
   await page.reload();
-  await page.getByText('Paging has stopped.', { exact: true }).waitFor();
+  await page
+    .getByText('The cluster has no majority. Alerts still ring phones, and only a tap there answers them.', { exact: true })
+    .waitFor();
   await page.getByText(/Incidents and schedules are as of .*\d\d:\d\d/).waitFor();
   await page.getByText(/waiting to be sent: .two servers are down/).waitFor();
   await row(page, 'the shop is down').getByText('Acknowledgement not sent yet').waitFor();

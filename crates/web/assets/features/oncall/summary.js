@@ -52,7 +52,9 @@ function listWarnings({ hasQuorum, incidents, outbox, schedule, savedOnCall }, n
   const pages = outbox.waiting.filter(({ kind }) => kind === 'page');
   if (!incidents.open.length && !schedule.inUse.length && !incidents.pending.size && !pages.length) return [];
   return [
-    hasQuorum ? 'Paging may have stopped: no server answers.' : 'Paging has stopped.',
+    hasQuorum
+      ? 'Paging may have stopped: no server answers.'
+      : 'The cluster has no majority. Alerts still ring phones, and only a tap there answers them.',
     ...(savedOnCall.currentAt ? [`Incidents and schedules are as of ${describeAge(savedOnCall.currentAt, now)}.`] : []),
     ...pages.map(({ chat, text }) => `Your page in ${inside(chat)} is waiting to be sent: ${inside(summarise(text))}`),
   ];

@@ -121,7 +121,7 @@ export function describeIncident(talk, incident, now) {
   const { state, name, room, pending } = incident;
   const { isCurrent } = talk.incidents;
   if (pending) return { state: 'held', label: isCurrent ? 'Sending…' : `${ACTION_NOUNS[pending]} not sent yet` };
-  if (state === 'triggered' && !talk.hasQuorum) return { state: 'failed', label: 'Triggered, paging has stopped' };
+  if (state === 'triggered' && !talk.hasQuorum) return { state: 'failed', label: 'Triggered, no majority' };
   if (state === 'triggered' && !isPagingFailed(incident)) {
     const hold = isHeld(talk.schedule.rooms.get(room), incident, now);
     // An incident for a named person pages during a hold, and no reply tells it from one that had paged before the hold.
