@@ -7,14 +7,16 @@ use std::time::Duration;
 
 use chat::{RetryCode, split_field};
 use plainsong_replica::session::SessionConfig;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::HttpListener;
 use super::session_pipe::SessionPipe;
 use crate::http::posts::reply::{PostReply, RefusalCode, RefusedPost, Success};
 
-/// The time for one request to the session. It includes the hash of a password.
-const ASK_MAX: Duration = Duration::from_secs(5);
+/// The time for one request to the session. It is long, because nothing else can save the alert.
+const ASK_MAX: Duration = Duration::from_secs(30);
+/// A refusal that takes this long comes from a queue, such as that of a replica which has just been thawed, and the request is repeated.
+const QUEUED_MIN: Duration = Duration::from_secs(1);
 const KEPT: &str = "no replica can store this now, but this one keeps it, and pages for an alert; send it again";
 
 /// The login of a monitor at this replica alone.
@@ -27,6 +29,10 @@ pub(super) struct KeepingSession {
 /// Returns whether a refusal says that no replica could serve. A throttle is no reason to keep anything.
 pub(super) fn is_outage(refused: &RefusedPost) -> bool {
     matches!(refused.code, RefusalCode::Retry(code) if code != Some(RetryCode::SlowDown))
+}
+
+fn is_kept(refused: &RefusedPost) -> bool {
+    refused.code == RefusalCode::Retry(Some(RetryCode::Unknown))
 }
 
 impl KeepingSession {
@@ -48,8 +54,7 @@ impl KeepingSession {
 
     /// Has a request kept, if it is an alert or a recovery. Returns what its sender is told.
     pub(super) async fn keep(&mut self, line: &str) -> RefusedPost {
-        let is_kept = |refused: RefusedPost| refused.code == RefusalCode::Retry(Some(RetryCode::Unknown));
-        if self.ask(line).await.and_then(Result::err).is_some_and(is_kept)
+        if self.ask(line).await.and_then(Result::err).as_ref().is_some_and(is_kept)
             && let Some((code, _)) = self.refusal.line.strip_prefix("retry|").and_then(split_field)
         {
             self.refusal.line = format!("retry|{code}|{KEPT}");
@@ -58,6 +63,16 @@ impl KeepingSession {
     }
 
     async fn ask(&mut self, line: &str) -> Option<PostReply> {
-        timeout(ASK_MAX, self.pipe.ask(line)).await.ok().flatten()
+        let asking = async {
+            loop {
+                let began = Instant::now();
+                match self.pipe.ask(line).await {
+                    Some(Err(refused))
+                        if is_outage(&refused) && !is_kept(&refused) && began.elapsed() >= QUEUED_MIN => {}
+                    reply => return reply,
+                }
+            }
+        };
+        timeout(ASK_MAX, asking).await.ok().flatten()
     }
 }
