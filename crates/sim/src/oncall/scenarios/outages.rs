@@ -249,18 +249,12 @@ fn an_overdue_job_gets_more_time_after_an_outage_of_the_cluster_but_not_after_a_
         world.request(&format!("heartbeat|#ops|backup|{timeout}s"));
         world.run_for(SECOND);
         (0..hosts).for_each(|host| world.crash(host));
+        // A survivor that ran would open a draft, which ends the model.
+        (hosts..3).for_each(|host| world.pause(host, world.now + outage * SECOND));
         world.run_for(outage * SECOND);
         (0..hosts).for_each(|host| world.start(host));
-        // The model stops once a replica is alone, so the cluster is asked.
-        let incidents_after = |world: &mut World, seconds| {
-            world.run_for(seconds * SECOND);
-            world.log_terminal_in(0, world.current_leader(), "anna");
-            world.request("incidents|#ops")
-        };
-        if grace > 0 {
-            assert_eq!(incidents_after(&mut world, grace), "ok|incidents|0");
-        }
-        // A leader that has been alone waits up to 3 seconds for the taps that a returning peer may bring.
-        assert_eq!(incidents_after(&mut world, 8), "ok|incidents|1");
+        world.run_for(grace * SECOND);
+        assert!(!world.names_in_events("triggered").contains(&"anna"));
+        world.await_condition(5 * SECOND, |world| world.names_in_events("triggered").contains(&"anna"));
     }
 }
