@@ -72,7 +72,7 @@ describe('faults of ntfy', { concurrency: 3 }, () => {
     const { title } = await until('the phone rings', () => phone.pages[0]);
     assert.match(`${title}`, new RegExp(`replica ${leader.id} is out of service`));
     const id = (await anna.lines('incidents')).find((line) => line.startsWith('incident|'))?.split('|')[1];
-    assert.match((await anna.lines(`incidents|${id}|cards`)).join(), new RegExp(`@pager.*critical.*restart plainsong@${leader.id}`, 's'));
+    assert.match((await anna.lines(`incidents|${id}|cards`)).join(), new RegExp(`@pager.*critical.*run: .*server .*-i ${leader.id}`, 's'));
     await cluster.start(leader);
     await awaitLine(anna, `incidents|${id}|timeline`, /\|resolved\|@pager/);
     assert.equal(phone.pages.length, 1);

@@ -122,6 +122,9 @@ fn ordinary_slips_silence_no_outage_and_wake_no_other_team() {
     }
     alice.expect(&format!("left out incident {queue}, which has become critical"));
     alice.expect("you resolved 1 incident in #ops");
+    // The event of a severity has no id, so the client cannot tell that it has shown the alert which caused it.
+    alice.expect(&format!("left out incident {queue}, which has got a new alert"));
+    alice.type_in(&format!("/ack {queue}\r"));
     alice.expect(&format!("you acknowledged incident {queue}"));
     let listed = super::bob(&cluster).request_with_retries("incidents").expect("it is answered").data;
     assert_eq!(listed, [format!("incident|{queue}|#ops|acknowledged|alice|queue")], "{disk} is resolved");
