@@ -62,7 +62,7 @@ impl Host<'_> {
 }
 
 /// Takes the backup if the command brings one of the `hosts` to a later release, and says where it is. Each part of an upgrade takes it
-/// anew, because the way back loses what was written since. If it cannot be taken, the operator is asked, unless `yes`.
+/// again, because a downgrade loses what was written since. If it cannot be taken, the operator is asked, unless `yes`.
 pub(crate) fn ensure(hosts: &[Host<'_>], yes: bool) -> Result<(), Failure> {
     let Some(new) = new_release(hosts) else { return Ok(()) };
     output::print_stderr(NO_RETURN);

@@ -172,7 +172,7 @@ export class Outbox {
   }
 
   /**
-   * Sends a refused or overdue action after the others, and its limit begins anew. It keeps its key, in case an earlier attempt has taken
+   * Sends a refused or overdue action after the others, and restarts its time limit. It keeps its key, in case an earlier attempt has taken
    * effect.
    * @param {string} key
    */
