@@ -174,6 +174,18 @@ test('scrolling loads both directions without a jump, and finds the live end aga
   await see(log, 'said meanwhile');
 });
 
+test('a message that is drawn between a scroll and its event leaves the reader where they are', async (context) => {
+  const eli = await addMember(context, 'eli');
+  const { page, log } = await enter('eli', '#archive');
+  await eli.send('#archive', 'the last one');
+  await see(log, 'the last one');
+  await page.evaluate(() => addEventListener('scroll', (event) => event.stopPropagation(), { capture: true }));
+  await log.evaluate((box) => box.scrollBy(0, -200));
+  await eli.send('#archive', 'one more');
+  await row(log, 'one more').waitFor();
+  assert.ok((await log.evaluate((box) => box.scrollHeight - box.scrollTop - box.clientHeight)) > 200);
+});
+
 test('far back, changes arrive, new messages stay unread, and a lost connection moves nothing', async (context) => {
   const [cyd, dan] = [await addMember(context, 'cyd', '#busy'), await addMember(context, 'dan', '#busy')];
   // A request that has to be repeated loses its place, so the order of these messages is not known.

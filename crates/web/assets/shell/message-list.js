@@ -50,8 +50,8 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
   let hasNew = false;
   /** The row that was last sought or clicked. @type {Row | null} */
   let chosen = null;
-  /** Where the reader was when the list had this width. @type {{ row?: Row, offset: number, width: number }} */
-  let place = { offset: 0, width: 0 };
+  /** Where the reader was when the list had this width. @type {{ row?: Row, offset: number, width: number, top: number }} */
+  let place = { offset: 0, width: 0, top: 0 };
 
   /** Whether the next step of growth is waiting for its frame. */
   let isGrowing = false;
@@ -59,6 +59,8 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
   /** @param {number} step how many rows may be added on each side, beyond those that are needed */
   function draw(step = 0) {
     const { open, me } = talk;
+    // The event of a scroll comes with the next frame. A draw before that must not take the reader back to the end.
+    if (isPinned && place.width === box.clientWidth && box.scrollTop < place.top) isPinned = isAtEnd();
     if (paneKey !== pane.key) {
       paneKey = pane.key;
       box.replaceChildren();
@@ -188,7 +190,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
 
   function notePlace() {
     const row = findAnchor();
-    place = { row, offset: Number(row?.offsetTop) - box.scrollTop, width: box.clientWidth };
+    place = { row, offset: Number(row?.offsetTop) - box.scrollTop, width: box.clientWidth, top: box.scrollTop };
   }
 
   /** Keeps the reader's place when the lines wrap anew, as they do when a thread opens. */
@@ -268,6 +270,7 @@ export function setUpRows(talk, pane, changed, showFile, cards, onMissing) {
     pin() {
       [isPinned, wanted] = [true, undefined];
       if (!pane.isThread) talk.marks.visit.readingFrom = Number(talk.marks.mark);
+      notePlace();
       // At once, because a scroll event would find that the end is not in view.
       draw();
       changed();
