@@ -264,6 +264,8 @@ features! {
     UnacceptedTerms = 21,
     /// `@pager` asks a person to test a phone that has had no tap for a long time.
     TestRequests = 21,
+    /// A chat has a version, which changes with its old messages.
+    ChatVersions = 21,
 }
 
 #[cfg(test)]

@@ -126,6 +126,7 @@ pub use requests::tickets::push::{PushChange, PushRequest, Pushed};
 pub use requests::tickets::shown_pushes::ShownPushes;
 pub use requests::typing::{Audience, TypingNotice};
 pub use requests::unread_marks::UnreadRequest;
+pub use requests::versions::ChatVersion;
 pub use requests::{Parsed, Request};
 pub use rules::command::{Command, Principal, recipient};
 pub use rules::effect::Effect;

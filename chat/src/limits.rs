@@ -405,6 +405,9 @@ pub const PINS_MAX: usize = 50;
 /// The maximum number of chats that one account has starred.
 pub const STARS_MAX: usize = 200;
 
+/// The maximum number of chats in one `versions`.
+pub const VERSIONS_MAX: usize = 200;
+
 /// The maximum number of messages that one account has saved for later.
 pub const SAVED_MAX: usize = 1_000;
 

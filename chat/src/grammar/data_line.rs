@@ -190,6 +190,8 @@ pub enum DataLine<'a> {
     Unread { chat: &'a str, from: MessageId },
     /// For `star`: a starred chat.
     Star { chat: &'a str },
+    /// For `versions`: a chat's version, and its newest message or 0.
+    Version { chat: &'a str, version: u64, newest: MessageId },
     /// For `later`: a saved message, with the time of its reminder.
     Saved { id: MessageId, chat: &'a str, due: Option<Millis> },
     /// For `archive`: an archived room.
@@ -310,6 +312,7 @@ lines! { DataLine {
     "activity_root" ActivityRoot { id, from, text: Rest },
     "unread" Unread { chat, from },
     "star" Star { chat },
+    "version" Version { chat, version, newest },
     "later" Saved { id, chat, due: OrDash },
     "archived" Archived { room },
     "entry" Entry { id, kind, name, from, until, author, replaced, state },

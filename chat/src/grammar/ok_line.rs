@@ -101,6 +101,8 @@ pub enum OkLine<'a> {
     Stars { count: u64 },
     /// A star was set or removed.
     Star,
+    /// Ends the versions of chats.
+    Versions { count: u64 },
     /// Ends the list of saved messages.
     Saved { count: u64 },
     /// A message was saved for later, or removed from that list.
@@ -321,6 +323,7 @@ lines! { OkLine {
     "unread" Unread {},
     "star" Stars { count },
     "star" Star {},
+    "versions" Versions { count },
     "later" Saved { count },
     "later" Save {},
     "archive" ArchivedRooms { count, next_after },

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::pager::direct_messages;
 use crate::pager::queries as pager;
-use crate::requests::{company, later, typing, unread_marks};
+use crate::requests::{company, later, typing, unread_marks, versions};
 use crate::rules::operator;
 // The table names a type of almost every subject.
 use crate::*;
@@ -156,6 +156,9 @@ reads! {
     /// Lists the chats that the account has starred.
     ListStars { account: AccountId } -> Vec<Name>,
         "star" => starred_chats(storage, *account)?;
+    /// Lists the versions of those of these chats that the account has, unless the cluster is still being upgraded.
+    ListVersions { account: AccountId, chats: Vec<Name> } -> Option<Vec<ChatVersion>>,
+        "versions" => versions::list(storage, *account, chats)?;
     /// Lists a page of the account's saved messages with their chats, and the entry after which to continue, if any.
     ListSaved { account: AccountId, after: u64 } -> (Vec<(SavedItem, Name)>, Option<u64>),
         "later" => later::list_page(storage, *account, *after)?;

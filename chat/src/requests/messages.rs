@@ -2,7 +2,7 @@
 
 use super::arguments::{BadArguments, count, id, id_and_text, pair, required};
 use super::choices::has_blocked;
-use super::{Op, OpKind, ReplyShape, Request, successors};
+use super::{Op, OpKind, ReplyShape, Request, successors, versions};
 use crate::limits::{DELIVER_MESSAGES_MAX, ERASE_IDS_MAX};
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::rules::retention;
@@ -142,7 +142,7 @@ pub(crate) fn recipient<S: Storage>(
 #[derive(Default)]
 pub(crate) struct ToErase {
     /// The messages to remove from the account's own mailbox.
-    mine: Vec<MessageId>,
+    mine: Vec<Message>,
     /// The messages to remove from rooms, for everybody, each with its room. Sorted by room.
     room_messages: Vec<(AccountId, MessageId)>,
 }
@@ -151,8 +151,8 @@ pub(crate) struct ToErase {
 pub(crate) fn find_all<S: Storage>(storage: &S, account: AccountId, ids: &MessageIds) -> OrRefused<ToErase, S> {
     let mut found = ToErase::default();
     for id in ids.as_slice() {
-        if storage.message_in_mailbox(account, *id)?.is_some() {
-            found.mine.push(*id);
+        if let Some(message) = storage.message_in_mailbox(account, *id)? {
+            found.mine.push(message);
             continue;
         }
         let (room, sender) = storage.room_and_sender(*id)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
@@ -173,8 +173,8 @@ pub(crate) fn erase<S: Storage>(
     entry: &mut ApplyContext<'_>,
 ) -> OrRefused<Outcome, S> {
     let ToErase { mine, room_messages } = find_all(storage, principal.id, ids)?;
-    for id in mine {
-        storage.erase(principal.id, id)?;
+    for message in mine {
+        versions::erase_direct(storage, entry.index, principal.id, &message)?;
     }
     entry.erase(storage, &principal.name, &room_messages)?;
     Ok(Outcome::Erased(ids.as_slice().len() as u64))

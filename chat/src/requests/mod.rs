@@ -63,6 +63,7 @@ pub(crate) mod threads;
 pub(crate) mod tickets;
 pub(crate) mod typing;
 pub(crate) mod unread_marks;
+pub(crate) mod versions;
 pub(crate) mod visible;
 
 /// The result of parsing one line from a client.
@@ -247,6 +248,8 @@ pub enum Request {
     Stars,
     /// `later` (op 77) without arguments.
     Saved,
+    /// `versions` (op 78): says whether the messages of these chats have changed.
+    Versions(Vec<Name>),
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -413,6 +416,7 @@ ops! {
     "75" COMPANY: company,
     "76" STAR: stars,
     "77" LATER: later,
+    "78" VERSIONS: versions,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

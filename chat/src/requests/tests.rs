@@ -155,7 +155,7 @@ fn ops_have_the_kind_that_the_protocol_promises() {
         "list history who status ping rooms members|#a chats find|x notify notify|#a block oncall|#a shifts|#a incidents heartbeat|#a \
          heartbeat|#a| people whois|a profile pins|#a mentions|1 thread|1|>0|5 threads|1,2 admin|Links link|{token} help \
          groups traits|a admin|newcomers|>a activity activity|9|5|new toplevel|#a|>1 threads|1|details chats|5|toplevel \
-         device absence absence|of|a absence|preview||1h schedule schedule|#a schedule|#a|past|2027-01-01|2027-01-02"
+         versions|a,#b device absence absence|of|a absence|preview||1h schedule schedule|#a schedule|#a|past|2027-01-01|2027-01-02"
     );
     let keyed = "send|a|x erase|1 ack|1 join|#a leave|#a set|#a|topic|x set|#a|escalate|5m end|#a edit|1|x react|1|x unreact|1|x \
                  reply|1|x notify|#a|all block|a unblock|a unsend|1 override|#a|a maintenance|#a|0 trigger|#a|||x acknowledge|1 escalate|1 \

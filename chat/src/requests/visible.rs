@@ -3,6 +3,7 @@
 use crate::requests::admin::can_see;
 use crate::requests::integrations::access::{PAGING, POSTING, has_key};
 use crate::requests::rooms::abandoned::account_exists;
+use crate::requests::versions;
 use crate::rules::context::{ApplyContext, OrRefused, Refused, catch_refusal};
 use crate::{AccountId, Effect, ErrCode, EventKind, Feature, Message, MessageId, MessageRecord, Name, Storage};
 
@@ -100,10 +101,10 @@ impl VisibleMessage {
 }
 
 impl ApplyContext<'_> {
-    /// Notifies the accounts that can see a message.
+    /// Notifies the accounts that can see a message of its change, and advances the versions of their chats.
     pub(super) fn notify_readers<S: Storage>(
         &mut self,
-        storage: &S,
+        storage: &mut S,
         seen: &VisibleMessage,
         by: &Name,
         what: EventKind,
@@ -112,11 +113,12 @@ impl ApplyContext<'_> {
         let VisibleMessage { message, from, to } = seen;
         if message.to.is_room() {
             self.effects.push(Effect::Event(self.event(&message.to, what, by, value)));
-            return Ok(());
+            return versions::advance_room(storage, self.index, *to);
         }
         let sides = [(*from, &message.to), (*to, &message.from)];
         for (account, other) in sides.into_iter().take(if from == to { 1 } else { 2 }) {
             if storage.message_in_mailbox(account, message.id)?.is_some() {
+                versions::advance(storage, self.index, account, message)?;
                 self.effects.push(Effect::NotifyAccount { account, event: self.event(other, what, by, value) });
             }
         }

@@ -12,6 +12,7 @@ use super::context::{ApplyContext, OrRefused, Refused};
 use crate::limits::ERASE_IDS_MAX;
 use crate::requests::numbers::ERASE;
 use crate::requests::rooms::messages::id_lists;
+use crate::requests::versions;
 use crate::{
     AccountId, Effect, ErrCode, EventKind, Key, Message, MessageId, MessageIds, Name, Outcome, Storage, split_field,
 };
@@ -156,7 +157,7 @@ fn erase_from_mailboxes<S: Storage>(
     let mut by_chat: BTreeMap<(AccountId, &Name), Vec<MessageId>> = BTreeMap::new();
     for StoredMessage { message, to, holders } in messages {
         for account in holders {
-            storage.erase(*account, message.id)?;
+            versions::erase_direct(storage, entry.index, *account, message)?;
             let partner = if account == to { &message.from } else { &message.to };
             by_chat.entry((*account, partner)).or_default().push(message.id);
         }

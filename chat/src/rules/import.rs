@@ -13,6 +13,7 @@
 use super::context::{ApplyContext, OrRefused, Refused};
 use crate::limits::{IMPORT_CLEAN_IDS_MAX, QUIET_RANGES_MAX, UNREAD_MAX};
 use crate::requests::threads::followers::add_quiet_reply;
+use crate::requests::versions;
 use crate::types::room::access_word;
 use crate::{
     Account, AccountId, ActivityRecord, Choice, Departure, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage,
@@ -112,10 +113,16 @@ pub(crate) fn apply<S: Storage>(
         }
         ImportStep::React { by, to, reaction } => {
             if let (Some(by), Some(to)) = (resolve(storage, import, by)?, resolve(storage, import, to)?)
-                && storage.message_in_mailbox(to, last_message)?.is_some()
+                && let Some(message) = storage.message_in_mailbox(to, last_message)?
             {
                 let fact = Fact::Reacted { at: MessageId(entry.index), by, reaction: reaction.clone() };
                 storage.set_fact(last_message, &fact, true)?;
+                versions::advance(storage, entry.index, to, &message)?;
+                if !message.to.is_room()
+                    && let Some(sender) = storage.account_id(&message.from)?
+                {
+                    versions::advance(storage, entry.index, sender, &message)?;
+                }
             }
         }
         ImportStep::Member { room, account } => {

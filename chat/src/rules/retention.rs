@@ -38,6 +38,7 @@ use super::context::ApplyContext;
 use crate::limits::{EXPIRE_MESSAGES_MAX, RETENTION_PARTS, RETENTION_PAUSE_MS};
 use crate::pager::chat_changes;
 use crate::requests::rooms::messages::remove_messages;
+use crate::requests::versions::erase_direct;
 use crate::{
     AccountId, AgreedTime, Delivery, Feature, HistoryPage, IdRange, Message, MessageId, Millis, Outcome, Room, Storage,
 };
@@ -115,13 +116,13 @@ fn expire_oldest<S: Storage>(storage: &mut S, entry: &mut ApplyContext<'_>, over
         let taken = if let Some(delivery) = storage.oldest_delivery()?.filter(|delivery| delivery.at <= over) {
             match storage.room(delivery.account)? {
                 Some(room) => expire_room_message(storage, entry, room, &delivery)?,
-                None => expire_delivery(storage, legacy::narrow(delivery, &protected), left)?,
+                None => expire_delivery(storage, entry.index, legacy::narrow(delivery, &protected), left)?,
             }
         } else if let Some(room) = storage.oldest_room()?.filter(|room| room.oldest.0 <= over) {
             if is_exact {
-                legacy::expire_unprotected(storage, room, &protected, MessageId(over), left)?
+                legacy::expire_unprotected(storage, entry.index, room, &protected, MessageId(over), left)?
             } else {
-                expire_from_room(storage, room, MessageId(over), left)?
+                expire_from_room(storage, entry.index, room, MessageId(over), left)?
             }
         } else {
             return Ok(Outcome::Expired { messages, more: false });
@@ -169,14 +170,19 @@ fn shift_dates(dates: &mut [AgreedTime], now: Millis, most: u64) {
 
 /// Removes at most `most` messages of a delivery, and the delivery itself when nothing of it is left. Returns the number of removed
 /// messages.
-fn expire_delivery<S: Storage>(storage: &mut S, delivery: Delivery, most: usize) -> Result<usize, S::Error> {
+fn expire_delivery<S: Storage>(
+    storage: &mut S,
+    index: u64,
+    delivery: Delivery,
+    most: usize,
+) -> Result<usize, S::Error> {
     let Delivery { at, n, account, range, .. } = delivery;
     // Most deliveries are of one message.
     let ids = usize::try_from(range.to.0 - range.from.0).unwrap_or(usize::MAX).saturating_add(1);
     let page = storage.received(account, MessageId(range.from.0.saturating_sub(1)), most.min(ids))?;
     let over = page.messages.partition_point(|message| message.id <= range.to);
     for message in &page.messages[..over] {
-        erase_from_both(storage, account, message)?;
+        erase_from_both(storage, index, account, message)?;
     }
     match page.read_to.filter(|read_to| *read_to < range.to) {
         None => storage.remove_delivery(at, n)?,
@@ -202,13 +208,14 @@ fn expire_room_message<S: Storage>(
         return Ok(0);
     }
     chat_changes::before_message_removal(storage, entry, &room, &[id], &message.from)?;
-    remove_from_room(storage, room, &[id])?;
+    remove_from_room(storage, entry.index, room, &[id])?;
     Ok(1)
 }
 
 /// Removes at most `most` messages of a room, from [`Room::oldest`] up to the id `up_to`. Returns their number.
 fn expire_from_room<S: Storage>(
     storage: &mut S,
+    index: u64,
     mut room: Room,
     up_to: MessageId,
     most: usize,
@@ -218,24 +225,34 @@ fn expire_from_room<S: Storage>(
     let over = page.partition_point(|id| *id <= up_to);
     // The next message is not searched for beyond the page: none is older than the last of the page.
     room.oldest = page.get(over).or(page.last()).copied().unwrap_or_default();
-    remove_from_room(storage, room, &page[..over])?;
+    remove_from_room(storage, index, room, &page[..over])?;
     Ok(over)
 }
 
 /// Removes messages from a room, and stores the room. A room without messages and members is deleted.
-fn remove_from_room<S: Storage>(storage: &mut S, mut room: Room, ids: &[MessageId]) -> Result<(), S::Error> {
-    remove_messages(storage, &mut room, ids)?;
+fn remove_from_room<S: Storage>(
+    storage: &mut S,
+    index: u64,
+    mut room: Room,
+    ids: &[MessageId],
+) -> Result<(), S::Error> {
+    remove_messages(storage, index, &mut room, ids)?;
     if room.newest == MessageId(0) && room.members == 0 { storage.remove_room(&room) } else { storage.set_room(&room) }
 }
 
 /// Removes a message from both mailboxes. The account that now has the sender's name is the sender, or does not have
 /// the message.
-fn erase_from_both<S: Storage>(storage: &mut S, recipient: AccountId, message: &Message) -> Result<(), S::Error> {
-    storage.erase(recipient, message.id)?;
+fn erase_from_both<S: Storage>(
+    storage: &mut S,
+    index: u64,
+    recipient: AccountId,
+    message: &Message,
+) -> Result<(), S::Error> {
+    erase_direct(storage, index, recipient, message)?;
     if let Some(sender) = storage.account(&message.from)?
         && storage.message_in_mailbox(sender.id, message.id)?.is_some()
     {
-        storage.erase(sender.id, message.id)?;
+        erase_direct(storage, index, sender.id, message)?;
     }
     Ok(())
 }

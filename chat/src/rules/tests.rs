@@ -36,6 +36,7 @@ mod script;
 mod team_mentions;
 mod threads;
 mod unread_and_typing;
+mod versions;
 use crate::{HistoryPage, IdRange, Key, MapStorage, Name, Password, PasswordHash, Principal};
 
 /// A state and the next index: says commands as lines, as the log would hold them.

@@ -11,7 +11,7 @@ const HORIZON_MS: u64 = 4_000 + 7_000;
 const SENT_MAX: Time = HORIZON_MS * MS + 20 * SECOND;
 
 impl World {
-    /// Returns the lines that star a chat or save a message of the account, and then list those.
+    /// Returns the lines that star a chat or save a message of the account, and then list those, and the chat's version.
     pub fn draw_later_request(&mut self, account: u64) -> Vec<String> {
         let room = self.draw_room();
         if self.rng.u8(..4) == 0 {
@@ -20,7 +20,8 @@ impl World {
                 1 => self.draw_account(),
                 _ => room,
             };
-            return vec![format!("star|{chat}{}", self.pick(&["", "", "|off"])), "star".to_owned()];
+            let star = format!("star|{chat}{}", self.pick(&["", "", "|off"]));
+            return vec![star, "star".to_owned(), format!("versions|{chat},pat")];
         }
         let model = &self.checkers.model;
         let direct = model.past(account, self.checkers.ledger.committed()).map(|past| past.id);

@@ -5,6 +5,7 @@ use crate::limits::EVENT_IDS_MAX;
 use crate::pager::chat_changes;
 use crate::requests::integrations::access::{POSTING, room_for};
 use crate::requests::threads::followers::erase_with_records;
+use crate::requests::versions;
 use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage, IdRange, Message, MessageExtras, MessageId,
@@ -79,7 +80,7 @@ impl ApplyContext<'_> {
             let Some(mut room) = storage.room(some[0].0)? else { continue };
             let ids: Vec<MessageId> = some.iter().map(|(_, id)| *id).collect();
             chat_changes::before_message_removal(storage, self, &room, &ids, by)?;
-            remove_messages(storage, &mut room, &ids)?;
+            remove_messages(storage, self.index, &mut room, &ids)?;
             storage.set_room(&room)?;
             for list in id_lists(&ids) {
                 self.effects.push(Effect::Event(self.event(&room.name, EventKind::Erased, by, list)));
@@ -94,8 +95,16 @@ pub(crate) fn id_lists(ids: &[MessageId]) -> impl Iterator<Item = String> {
     ids.chunks(EVENT_IDS_MAX).map(|some| some.iter().map(ToString::to_string).collect::<Vec<_>>().join(","))
 }
 
-/// Removes the messages `ids`, which must ascend, from a room, and updates `room`. The caller stores the room.
-pub(crate) fn remove_messages<S: Storage>(storage: &mut S, room: &mut Room, ids: &[MessageId]) -> Result<(), S::Error> {
+/// Removes the messages `ids`, which must ascend, from a room by the entry at `index`, and updates `room`. The caller stores the room.
+pub(crate) fn remove_messages<S: Storage>(
+    storage: &mut S,
+    index: u64,
+    room: &mut Room,
+    ids: &[MessageId],
+) -> Result<(), S::Error> {
+    if !ids.is_empty() {
+        versions::advance_room(storage, index, room.id)?;
+    }
     erase_with_records(storage, room.id, ids)?;
     if ids.last() == Some(&room.newest) {
         let before = storage.history(room.id, None, HistoryPage::Before(room.newest), 1)?.pop();

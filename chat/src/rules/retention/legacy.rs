@@ -59,6 +59,7 @@ pub(super) fn narrow(mut delivery: Delivery, protected: &[IdRange]) -> Delivery 
 /// Returns the number of removed messages.
 pub(super) fn expire_unprotected<S: Storage>(
     storage: &mut S,
+    index: u64,
     mut room: Room,
     protected: &[IdRange],
     over: MessageId,
@@ -67,7 +68,7 @@ pub(super) fn expire_unprotected<S: Storage>(
     let ahead = &protected[protected.partition_point(|range| range.to < room.oldest)..];
     room.oldest = match ahead {
         [next, ..] if room.oldest < next.from => {
-            return expire_from_room(storage, room, over.min(MessageId(next.from.0 - 1)), most);
+            return expire_from_room(storage, index, room, over.min(MessageId(next.from.0 - 1)), most);
         }
         [current, _, ..] => MessageId(current.to.0 + 1),
         // All later messages were sent after the upgrade, and have a delivery if they expire.

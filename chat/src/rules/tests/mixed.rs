@@ -236,6 +236,7 @@ impl Run {
             | Request::ArchivedRooms { .. }
             | Request::UnreadMarks
             | Request::Stars
+            | Request::Versions(_)
             | Request::Help
             | Request::Device(_)
             | Request::Quit => return,

@@ -103,6 +103,7 @@ impl SessionCore {
             Request::Find(wanted) => self.start(|ctx| history::find(ctx, me, wanted)),
             Request::UnreadMarks => self.start(|ctx| activity::unread_marks(ctx, account)),
             Request::Stars => self.start(|ctx| activity::stars(ctx, account)),
+            Request::Versions(chats) => self.start(|ctx| history::versions(ctx, account, chats)),
             Request::Saved => self.start(|ctx| activity::saved(ctx, account)),
             Request::ArchivedRooms { after } => self.start(|ctx| rooms::archived_rooms(ctx, account, after)),
             Request::WatchTyping(is_on) => self.start(|ctx| typing::watch_typing(ctx, is_on)),

@@ -26,7 +26,7 @@ use crate::world::Time;
 const PREDICTED_LINES: &str = "override_voided reach_tested \
     activity alert callers card card_snooze chat contact device group hold hours hours_for incident \
     incident_event incident_summary integration later link maintenance member oncall override past person picture picture_part profile \
-    reach reading reset room rotation service shift star status then thread traits turns unmatched user";
+    reach reading reset room rotation service shift star status then thread traits turns unmatched user version";
 
 /// Stands for the recipient of messages after a login whose name has belonged to several accounts meanwhile.
 const UNKNOWN_ACCOUNT: u64 = 0;

@@ -10,12 +10,12 @@ use std::cmp::Reverse;
 
 use bytes::Bytes;
 use chat::{
-    AccountId, HistoryLines, MessageId, Name, OkLine, Pins, Principal, Reply, RetryCode, SEARCH_RESULTS_MAX,
+    AccountId, DataLine, HistoryLines, MessageId, Name, OkLine, Pins, Principal, Reply, RetryCode, SEARCH_RESULTS_MAX,
     SearchQuery, SearchScope, reads,
 };
 
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::unexpected_answer;
+use super::operations::{unexpected_answer, written};
 use crate::session::limits::ROOMS_PER_PAGE;
 use crate::session::search::{Search, SearchResult};
 
@@ -208,4 +208,21 @@ async fn among(
 
 fn index_is_behind() -> Reply<'static> {
     Reply::retry(RetryCode::Busy, "many messages are not in the index yet; try again in a moment")
+}
+
+/// Handles `versions`.
+pub async fn versions(ctx: HandlerContext, account: AccountId, chats: Vec<Name>) -> HandlerResult {
+    ctx.needs_login();
+    let Some(versions) = ctx.read(reads::ListVersions { account, chats }).await? else {
+        return Err(Reply::retry(RetryCode::Upgrading, "chats have versions once all replicas are upgraded"));
+    };
+    let count = versions.len() as u64;
+    let lines = written(versions.iter().map(|one| DataLine::Version {
+        chat: one.chat.as_str(),
+        version: one.version,
+        newest: one.newest,
+    }));
+    drop(versions);
+    ctx.print_in_pieces(lines.freeze()).await?;
+    Ok(ctx.done(OkLine::Versions { count }))
 }

@@ -40,6 +40,7 @@ impl Model {
             ["threads", ids] => Ok(self.count_replies(me, ids, at)),
             ["toplevel", room] => self.list_top_level(me, room, at),
             ["star"] => Ok(self.list_stars(me, now)),
+            ["versions", chats] => Ok(self.list_versions(me, chats, at)),
             ["later"] => Ok(self.list_saved(me, at)),
             ["groups"] => Ok(self.list_groups(me, now)),
             ["traits", ref names @ ..] => Ok(self.list_traits(me, names, at)),
@@ -51,6 +52,24 @@ impl Model {
             ["admin", "newcomers", after] => self.list_newcomers(me, &after[1..], at),
             _ => return None,
         })
+    }
+
+    /// The model knows which chats are listed, and their newest messages.
+    fn list_versions(&self, me: u64, chats: &str, at: Index) -> Vec<String> {
+        let now = self.id_at(at);
+        let mut lines = Vec::new();
+        for chat in chats.split(',') {
+            let newest = if !chat.starts_with('#') {
+                self.past(me, at).filter(|past| past.with == chat).last().map(|past| past.id)
+            } else if self.room_of_member_at(me, chat, now).is_ok() {
+                self.rooms.past(chat, now).next_back().map(|message| message.id)
+            } else {
+                continue;
+            };
+            lines.push(format!("version|{chat}|+|{}", newest.unwrap_or(0)));
+        }
+        lines.push(format!("ok|versions|{}", lines.len()));
+        lines
     }
 
     pub(super) fn room_of_member_at(&self, me: u64, name: &str, at: u64) -> OrRefused<u64> {

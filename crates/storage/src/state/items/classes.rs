@@ -135,6 +135,7 @@ pub(super) const ROWS: &[(&str, Class)] = &[
     ("told_skips", Automatic),
     ("test_requests", Automatic),
     ("shown_pushes", Automatic),
+    ("chat_versions", Automatic),
     ("unread_marks", Harmless),
     // Each login renews it.
     ("company_labels", Harmless),

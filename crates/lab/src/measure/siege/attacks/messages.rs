@@ -149,7 +149,8 @@ fn room_of(context: &AttackContext, members: usize) -> anyhow::Result<String> {
     Ok(replies.last().and_then(id_of).context("the message has an id")?.to_owned())
 }
 
-/// Lists and changes a full list of saved messages, asks for one too many, makes reminders due at once, and stars a chat.
+/// Lists and changes a full list of saved messages, asks for one too many, makes reminders due at once, stars a chat, and asks for
+/// the most versions.
 pub fn later(context: &mut AttackContext) -> anyhow::Result<()> {
     let note = format!("send|eve|{}", "x".repeat(500));
     let sent = context.prepare(["create|eve"].into_iter().chain([note.as_str(); SAVED_MAX + 1]))?;
@@ -158,10 +159,11 @@ pub fn later(context: &mut AttackContext) -> anyhow::Result<()> {
         .prepare(["login|eve".to_owned()].into_iter().chain(ids[1..].iter().map(|id| format!("later|{id}|300d"))))?;
     let too_many = format!("later|{}", ids[0]);
     let due_at_once = Vec::from_iter(ids[1..100].iter().map(|id| format!("later|{id}|2000-01-01"))).join("\n");
+    let versions = format!("versions|{}", ["eve"; chat::limits::VERSIONS_MAX].join(","));
     flood_logged_in(
         context,
         60,
         "login|eve",
-        &["later", &too_many, &due_at_once, "star|eve\nstar\nstar|eve|off"].map(pipelined),
+        &["later", &too_many, &due_at_once, &versions, "star|eve\nstar\nstar|eve|off"].map(pipelined),
     )
 }
