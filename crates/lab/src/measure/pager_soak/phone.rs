@@ -43,7 +43,7 @@ impl Page {
         }
         let is_its_answer = |(tapped, answer): (u64, u64)| {
             tapped.abs_diff(answer) <= TAP_MILLIS_MAX
-                || incident.kept_during.as_ref().is_some_and(|outage| outage.contains(&tapped) && tapped < answer)
+                || incident.acknowledged_during.as_ref().is_some_and(|outage| outage.contains(&tapped))
         };
         self.text.contains(&incident.room) && self.tapped.zip(incident.acknowledged).is_some_and(is_its_answer)
     }

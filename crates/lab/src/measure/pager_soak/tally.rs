@@ -43,8 +43,10 @@ pub struct Incident {
     triggered: Option<u64>,
     pub acknowledged: Option<u64>,
     resolved: Option<u64>,
-    /// The outage at whose end it was logged.
-    pub kept_during: Option<Range<u64>>,
+    /// Whether it was logged at the end of an outage.
+    is_kept: bool,
+    /// The outage at whose end its acknowledgement was logged.
+    pub acknowledged_during: Option<Range<u64>>,
 }
 
 impl Incident {
@@ -123,9 +125,8 @@ pub fn read_incidents(cluster: &Cluster, rooms: &[&str], outages: &[Range<u64>])
         let fields = Vec::from_iter(line.split('|'));
         let [triggered, acknowledged, resolved] = [5, 6, 8].map(|at| Millis::parse(fields[at]).map(|time| time.0));
         let alert = number_in(&line).with_context(|| format!("no alert has caused {line}"))?;
-        let is_at_end = |outage: &Range<u64>| {
-            triggered.is_some_and(|time| Duration::from_millis(time.abs_diff(outage.end)) < LOGGED_MAX)
-        };
+        let ended_at =
+            |time: u64| outages.iter().find(|outage| Duration::from_millis(time.abs_diff(outage.end)) < LOGGED_MAX);
         incidents.push(Incident {
             id: MessageId(fields[1].parse()?),
             room: fields[2].to_owned(),
@@ -133,7 +134,8 @@ pub fn read_incidents(cluster: &Cluster, rooms: &[&str], outages: &[Range<u64>])
             triggered,
             acknowledged,
             resolved,
-            kept_during: outages.iter().find(|outage| is_at_end(outage)).cloned(),
+            is_kept: triggered.and_then(ended_at).is_some(),
+            acknowledged_during: acknowledged.and_then(ended_at).cloned(),
         });
     }
     incidents.sort_by_key(|incident| incident.id);
@@ -150,7 +152,7 @@ pub fn count(alerts: &[Alert], incidents: &[Incident], pages: &[Page], outages: 
             .partition(|incident| incident.overlaps(alert));
         tally.echoes += echoes.len();
         // Alertmanager sends no recovery for a notification that it has failed to deliver.
-        let echoes = Vec::from_iter(echoes.into_iter().filter(|echo| echo.kept_during.is_none()));
+        let echoes = Vec::from_iter(echoes.into_iter().filter(|echo| !echo.is_kept));
         let rang_in_vain = |echo: &&Incident| {
             pages.iter().any(|page| page.covers(echo))
                 && !echo.has_outlasted_outage(outages)
