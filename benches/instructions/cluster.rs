@@ -201,7 +201,7 @@ impl Host {
             listings: ListingPool::default(),
             idle: None,
             send_only: false,
-            keeps_alerts: false,
+            keeps_alerts: None,
         };
         let id = SessionId(self.clients.len() as u64);
         let backlog = Backlog::default();

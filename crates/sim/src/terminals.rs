@@ -171,7 +171,7 @@ pub fn session_config() -> SessionConfig {
         listings: ListingPool::default(),
         idle: None,
         send_only: false,
-        keeps_alerts: false,
+        keeps_alerts: None,
     }
 }
 

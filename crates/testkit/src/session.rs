@@ -42,7 +42,7 @@ pub fn config() -> SessionConfig {
         listings: ListingPool::default(),
         idle: None,
         send_only: false,
-        keeps_alerts: false,
+        keeps_alerts: None,
     }
 }
 
@@ -85,7 +85,7 @@ impl Replica {
         self.asker = Some(session);
         match what {
             SessionOp::Write(command) => SessionResponse::Outcome(self.apply(&command, updates)),
-            SessionOp::Keep(_) => unreachable!("these sessions keep no alerts"),
+            SessionOp::Keep(..) => unreachable!("these sessions keep no alerts"),
             SessionOp::Mark { account, ranges, .. } => SessionResponse::Outcome(
                 self.apply(&Command::Mark { marks: vec![(account, ranges)], reads: vec![] }, updates),
             ),
@@ -226,7 +226,7 @@ impl Replica {
 
 pub fn word(what: &SessionOp) -> &'static str {
     match what {
-        SessionOp::Keep(_) => "keep",
+        SessionOp::Keep(..) => "keep",
         SessionOp::Write(Command::Create { .. }) => "create",
         SessionOp::Write(Command::Delete { .. }) => "delete",
         SessionOp::Write(Command::Send { .. }) => "send",

@@ -171,3 +171,31 @@ fn kept_alerts_are_in_no_backup_and_enter_the_log_after_recover() -> Result<(), 
     cluster.restart(3)?;
     assert_logged_once(&cluster, 3)
 }
+
+/// Alertmanager says nothing if the alert fires again before it has delivered the recovery.
+#[test]
+#[ignore = "slow"]
+fn a_kept_recovery_resolves_its_incident_unless_it_is_from_alertmanager() -> Result<(), DrillError> {
+    let _turn = together();
+    let (mut cluster, team) = start(&Host::loopback(3), "", |_| Ok(()))?;
+    let port = web(&cluster, 3);
+    let send = |agent: &str, status: &str| {
+        let alert = format!(r#"{{"status":"{status}","labels":{{"alertname":"{agent}"}}}}"#);
+        let body = format!(r#"{{"groupKey":"{agent}","status":"{status}","alerts":[{alert}]}}"#);
+        let headers = format!("{}User-Agent: {agent}\r\n", team.login());
+        post(port, &format!("{INCIDENTS}?alertmanager"), &headers, &body).0
+    };
+    let agents = ["Alertmanager/0.28", "script"];
+    assert_eq!(agents.map(|agent| send(agent, "firing")), [200; 2]);
+    cluster.kill_all(&[1, 2])?;
+    assert!(agents.iter().all(|agent| send(agent, "resolved") >= 503));
+    cluster.restart(2)?;
+    let list = || {
+        let mut client = drill::LineClient::visit(cluster.address(3), "ops-owner", PATIENCE).ok()?;
+        client.request_ok("incidents|#ops").ok().map(|reply| reply.data)
+    };
+    let open = wait_until("the recoveries are logged", PATIENCE, || list().filter(|open| open.len() < 2))?;
+    assert!(matches!(&open[..], [one] if one.contains(agents[0])), "{open:?}");
+    assert_eq!((send(agents[0], "resolved"), list()), (200, Some(Vec::new())));
+    Ok(())
+}

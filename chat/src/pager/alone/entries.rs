@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! |kept|1799000|bot#9|@k1|monitor|…|35|#ops||db1||down   an alert, which enters the log as a request that has waited through a stall
+//! |kept|1799020|revocable|bot#9|@k2|monitor|…|38|#ops|db1   a recovery that only postpones pages: see `KeptEntry::revocable`
 //! |kept|1799030||page-result|7|12|accepted|…|<name>:0    a page, with names in place of its steps
 //! |kept|1799040||phone|acknowledged|<page>               a tap, or what Pushover has said
 //! |kept|1799600|gap|3|1798990|#ops|7:12,7:14             replica 3 could store nothing since then, had alerts for #ops, and paged these
@@ -24,12 +25,15 @@ use crate::{
 
 /// The most rooms, and the most paged accounts, in a [`Gap`].
 const GAP_ITEMS_MAX: usize = 200;
+/// Precedes the command of a revocable recovery. A command begins with a bar, or with a name and an id.
+const REVOCABLE: &str = "revocable|";
 
 /// Something that a replica could not log when it happened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeptEntry {
     time: Millis,
     what: Kept,
+    is_revocable: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -118,14 +122,40 @@ impl KeptEntry {
             Command::Phone(entry) => !matches!(**entry, PhoneEntry::Server(..)),
             _ => false,
         };
-        is_kept.then_some(Self { time, what: Kept::Command(command) })
+        is_kept.then_some(Self { time, what: Kept::Command(command), is_revocable: false })
+    }
+
+    /// Marks the request of a monitor as one that has waited, however soon it is logged. A newer one may get there first.
+    #[must_use]
+    pub fn late(mut self) -> Self {
+        if let Kept::Command(Command::Change { change: Change::Monitor(monitor), .. }) = &mut self.what
+            && let Some(arrival) = &mut monitor.details.arrival
+        {
+            arrival.is_late = true;
+        }
+        self
+    }
+
+    /// Marks a recovery from Alertmanager or Grafana, and leaves any other entry as it is.
+    ///
+    /// Such a sender repeats a recovery that has failed, but only while it is true. If the alert fires again, the sender says nothing,
+    /// because it takes the incident for open. So the entry leaves it open, and postpones its pages for as long as the repeats go on.
+    #[must_use]
+    pub fn revocable(self) -> Self {
+        let is_recovery = self.alert().is_some_and(|alert| matches!(*alert.monitor.request, PagingRequest::Resolve(_)));
+        Self { is_revocable: is_recovery, ..self }
+    }
+
+    /// Returns whether it is a [revocable](Self::revocable) recovery.
+    pub fn is_revocable(&self) -> bool {
+        self.is_revocable
     }
 
     /// Returns the entry for a gap that ends at `time`.
     pub fn of_gap(time: Millis, mut gap: Gap) -> Self {
         gap.rooms.truncate(GAP_ITEMS_MAX);
         gap.paged.truncate(GAP_ITEMS_MAX);
-        Self { time, what: Kept::Gap(gap) }
+        Self { time, what: Kept::Gap(gap), is_revocable: false }
     }
 
     /// Returns when it happened.
@@ -152,6 +182,11 @@ impl KeptEntry {
         Some(KeptAlert { sender: principal, room: monitor.request.room()?, command, monitor })
     }
 
+    /// Returns whether a leader that lacks it may page in vain. That holds for all but a trigger.
+    pub fn spares_pages(&self) -> bool {
+        self.alert().is_none_or(|alert| alert.urgency().is_none())
+    }
+
     /// Returns the room and the account of a page that has reached somebody.
     pub fn reached(&self) -> Option<(AccountId, AccountId)> {
         let Command::Paging(entry) = self.command()? else { return None };
@@ -176,9 +211,11 @@ impl KeptEntry {
         let (time, rest) = split_field(fields)?;
         let time = Millis(storable(time)?);
         let Some(gap) = rest.strip_prefix("gap|") else {
+            let (is_revocable, rest) = rest.strip_prefix(REVOCABLE).map_or((false, rest), |rest| (true, rest));
             // Entries do not nest.
             let is_nested = rest.strip_prefix('|').is_some_and(|request| request.starts_with(Self::OP));
-            return Self::new(time, Command::parse((!is_nested).then_some(rest)?)?);
+            let entry = Self::new(time, Command::parse((!is_nested).then_some(rest)?)?)?;
+            return Some(if is_revocable { entry.revocable() } else { entry });
         };
         let [replica, since, rooms, paged] = gap.split('|').collect::<Vec<_>>()[..] else { return None };
         let account = |id| storable(id).map(AccountId);
@@ -196,6 +233,9 @@ impl KeptEntry {
     pub(crate) fn apply<S: Storage>(&self, storage: &mut S, entry: &mut ApplyContext<'_>) -> OrRefused<Outcome, S> {
         let time = self.time.min(entry.time);
         if let Some(alert) = self.alert() {
+            if self.is_revocable && notifications::postpone_pages(storage, entry, alert.sender, alert.monitor)? {
+                return Ok(Outcome::Noted);
+            }
             return Ok(apply_alert(storage, entry, alert, time)?);
         }
         let mut then = ApplyContext { time, effects: entry.effects, ..*entry };
@@ -269,6 +309,7 @@ impl Gap {
 impl fmt::Display for KeptEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.what {
+            Kept::Command(command) if self.is_revocable => write!(f, "{}|{REVOCABLE}{command}", self.time.0),
             Kept::Command(command) => write!(f, "{}|{command}", self.time.0),
             Kept::Gap(Gap { replica, since, rooms, paged }) => {
                 let rooms = Vec::from_iter(rooms.iter().map(Name::as_str)).join(" ");

@@ -1,7 +1,7 @@
 //! Carries out what [rule 1](super::outages) decides about a request.
 
 use super::arrival::as_of_entry;
-use super::monitors::MonitorDetails;
+use super::monitors::{MonitorDetails, MonitorRequest};
 use super::outages::{Decision, KeyHistory, Latest, Notification, Novelty, Original, Says, SenderKind, Statement};
 use crate::limits::ORDERED_ALERTS_MAX;
 use crate::pager::conversions;
@@ -12,8 +12,11 @@ use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::context::{ApplyContext, OrRefused};
 use crate::{
     AccountId, AlertId, AlertList, Dedup, Feature, Incident, IncidentRecord, IncidentSelector, JobAction, JobHeartbeat,
-    JobName, MessageId, Millis, Outcome, PagingRequest, Principal, Room, Storage, TriggerResult,
+    JobName, MessageId, Millis, Outcome, PagingRequest, Principal, Room, Storage, Timer, TriggerResult,
 };
+
+/// For how long a revocable recovery postpones pages. Alertmanager repeats a failed notification more often.
+const POSTPONE_MILLIS: u64 = 60_000;
 
 /// A request, with what the web port knows about it.
 struct Intake<'a> {
@@ -53,6 +56,32 @@ pub(crate) fn apply<S: Storage>(
         Some(Subject::Job(name)) => intake.apply(storage, entry, alert_id(intake.room.id, name.as_str())),
         None => intake.fire(storage, entry, Novelty::Ordinary),
     }
+}
+
+/// If a recovery would end a firing incident, lets that page no sooner than [`POSTPONE_MILLIS`] after the arrival, and returns `true`.
+pub(crate) fn postpone_pages<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    me: &Principal,
+    MonitorRequest { details, request }: &MonitorRequest,
+) -> OrRefused<bool, S> {
+    let PagingRequest::Resolve(IncidentSelector::Dedup(room, dedup)) = &**request else { return Ok(false) };
+    let room = room_for(storage, me.id, room, PAGING)?;
+    let intake = Intake { me, room, request, details, subject: Some(Subject::Key(dedup)) };
+    let Some(incident) = intake.open_incident(storage)? else { return Ok(false) };
+    let recovery = intake.notification(storage, Some(&incident), entry.time)?;
+    let (history, _) = read_history(storage, incident.room, alert_id(me.id, dedup.as_str()))?;
+    if !history.is_firing || history.decide(recovery, Latest::Open).0 != Decision::Accept {
+        return Ok(false);
+    }
+    let timer = Timer { since: recovery.statement.arrival.latest.min(entry.time), millis: POSTPONE_MILLIS };
+    if incident.timer.is_some_and(|old| old.due() < timer.due()) {
+        // The result of a page that is on its way would start the timer of the next step.
+        let version = if incident.acknowledged_by.is_some() { incident.version } else { entry.index };
+        storage.set_incident(&Incident { timer: Some(timer), version, ..incident })?;
+        entry.announce_timer(intake.room.id, 0);
+    }
+    Ok(true)
 }
 
 /// Resolves an incident that has just paged, if it was opened by a [`Decision::PageOnce`].

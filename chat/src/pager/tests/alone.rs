@@ -279,3 +279,29 @@ fn only_alerts_pages_and_taps_are_kept() {
         assert_eq!(KeptEntry::parse(&format!("1|{inner}")), None, "{inner}");
     }
 }
+
+#[test]
+fn a_revocable_recovery_postpones_the_pages_of_an_older_trigger_and_resolves_nothing() {
+    let mut world = cluster();
+    world.wait(10);
+    world.say(&monitor(1, "35|#ops||db||db is down"));
+    let began = time_of(world.index).0;
+    let due_after = |world: &mut World, arrived: u64| {
+        world.wait(5);
+        let recovery = monitor(arrived, &format!("arrival=7.{arrived}.{arrived}.{arrived}.1.0|38|#ops|db"));
+        let line = format!("{arrived}|revocable|{recovery}");
+        assert_eq!(KeptEntry::parse(&line).map(|entry| entry.to_string()).as_ref(), Some(&line));
+        world.say(&format!("|kept|{line}"));
+        let Ok(incidents) = world.state.incidents(ROOM);
+        incidents[0].timer.map(|timer| timer.due().0)
+    };
+    assert_eq!(due_after(&mut world, began - 1_000), Some(0), "it is of an earlier outage");
+    let Ok(before) = world.state.incidents(ROOM);
+    assert_eq!(due_after(&mut world, began + 2_000), Some(began + 62_000));
+    world.say(&format!("|page-result|3|5|accepted|listed|||error|{}:{}", before[0].id, before[0].version));
+    assert_eq!(states(&world), [(0, false)], "the page that was on its way ends no step");
+    assert_eq!(due_after(&mut world, began + 4_000), Some(began + 64_000), "the sender has repeated it");
+    assert_eq!(due_after(&mut world, began + 3_000), Some(began + 64_000), "another host has kept an older repeat");
+    world.say(&monitor(2, "38|#ops|db"));
+    assert_eq!(states(&world), []);
+}

@@ -39,7 +39,7 @@ pub enum SessionOp {
     /// A change of the state.
     Write(Command),
     /// A change that no replica within reach could store. If this one keeps it, the answer is `UNKNOWN`.
-    Keep(Command),
+    Keep(Command, super::Recoveries),
     /// A linearizable read.
     Read(Query),
     /// A read of this replica's present state.

@@ -116,6 +116,15 @@ pub struct SessionConfig {
     /// Whether the session only sends, as for an HTTP `POST`. It is sent no new messages or events, and its account does not count as
     /// online.
     pub send_only: bool,
-    /// Whether such a session is a monitor's last resort: it reads this replica's own state, and its alerts are kept.
-    pub keeps_alerts: bool,
+    /// Set if such a session is a monitor's last resort: it reads this replica's own state, and its alerts are kept.
+    pub keeps_alerts: Option<Recoveries>,
+}
+
+/// What a monitor's kept recoveries mean.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Recoveries {
+    /// They resolve their incidents.
+    Final,
+    /// See [`chat::KeptEntry::revocable`].
+    Revocable,
 }

@@ -24,8 +24,10 @@ impl SessionCore {
     pub(super) fn ask(&mut self, begun: Instant, what: SessionOp) -> Slot {
         let slot = self.next_slot();
         let what = match what {
-            SessionOp::Read(query) if self.config.keeps_alerts => SessionOp::ReadLocal(query),
-            SessionOp::Write(command) if self.config.keeps_alerts => SessionOp::Keep(command),
+            SessionOp::Read(query) if self.config.keeps_alerts.is_some() => SessionOp::ReadLocal(query),
+            SessionOp::Write(command) if let Some(recoveries) = self.config.keeps_alerts => {
+                SessionOp::Keep(command, recoveries)
+            }
             what => what,
         };
         self.actions.requests.push(SessionRequest { slot, arrived: begun, what });

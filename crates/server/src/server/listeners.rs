@@ -170,7 +170,7 @@ impl OpenReplica<'_> {
             listings: ListingPool::default(),
             idle: None,
             send_only: false,
-            keeps_alerts: false,
+            keeps_alerts: None,
         };
         let (connection_settings, limits) = watch::channel(self.file.connection_settings(session));
         let session_factory = Rc::new(SessionFactory::new(limits, links, config.web.networks()));

@@ -74,7 +74,12 @@ impl World {
             if self.hosts[host].replica.is_some() {
                 let position =
                     self.checkers.alone.record_arrival(time, (host, self.hosts[host].life), sender.number, news);
-                let post = self.begin_post(host, login.to_owned(), sender.request(news, position as u64));
+                let post = self.begin_post(
+                    host,
+                    login.to_owned(),
+                    sender.request(news, position as u64),
+                    sender.monitor.recoveries(),
+                );
                 sender.posts.push((position, news, post));
             } else {
                 sender.on_failure(time, self.scenario.hosts);

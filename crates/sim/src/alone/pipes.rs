@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use plainsong_replica::replica::events::Event as ReplicaEvent;
 use plainsong_replica::replica::fair_use::user::User;
+use plainsong_replica::session::Recoveries;
 use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::core::SessionCore;
 use plainsong_replica::session::delivery::backlog::Backlog;
@@ -44,7 +45,7 @@ pub struct Pipes(BTreeMap<SessionId, Pipe>);
 
 impl World {
     /// Opens a session at a running host, and sends it each of `lines` once the one before has succeeded.
-    pub(super) fn open_pipe(&mut self, host: usize, keeps_alerts: bool, lines: Vec<String>) -> SessionId {
+    pub(super) fn open_pipe(&mut self, host: usize, keeps_alerts: Option<Recoveries>, lines: Vec<String>) -> SessionId {
         self.sessions += 1;
         let (session, life) = (SessionId(SESSIONS_FROM + self.sessions), self.hosts[host].life);
         let config = SessionConfig { send_only: true, keeps_alerts, ..session_config() };

@@ -5,6 +5,7 @@ use std::ops::Range;
 use chat::ContactMethod;
 use fastrand::Rng;
 use plainsong_consensus::Mode;
+use plainsong_replica::session::Recoveries;
 
 use crate::oncall::SERVICES;
 use crate::world::{MS, SECOND, Time};
@@ -70,6 +71,12 @@ impl Monitor {
     /// Returns whether all its requests belong to one incident.
     pub fn has_one_incident(&self) -> bool {
         self.keying != Keying::None || self.retry_pause.is_none()
+    }
+
+    /// Alertmanager repeats a failed request at the same host.
+    pub fn recoveries(&self) -> Recoveries {
+        let is_alertmanager = self.keying == Keying::Group && self.retry_pause.is_some() && !self.roams;
+        if is_alertmanager { Recoveries::Revocable } else { Recoveries::Final }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use chat::{Arrival, Millis};
+use plainsong_replica::session::Recoveries;
 use plainsong_replica::session::messages::SessionId;
 
 use super::pipes::Reply;
@@ -32,6 +33,7 @@ pub struct Post {
     arrived: Time,
     login: String,
     request: String,
+    recoveries: Recoveries,
     phase: Phase,
     /// The hosts that are yet to be asked, and when the next one is.
     waiting: VecDeque<usize>,
@@ -45,13 +47,14 @@ pub struct Post {
 
 impl World {
     /// Lets a request arrive at a running host.
-    pub(super) fn begin_post(&mut self, host: usize, login: String, request: String) -> Post {
+    pub(super) fn begin_post(&mut self, host: usize, login: String, request: String, recoveries: Recoveries) -> Post {
         let mut post = Post {
             host,
             life: self.hosts[host].life,
             arrived: self.now,
             login,
             request,
+            recoveries,
             phase: Phase::Login,
             waiting: VecDeque::new(),
             next_at: 0,
@@ -110,7 +113,8 @@ impl World {
         {
             let request = (post.phase != Phase::Login).then(|| post.request.clone());
             let lines = [post.login.clone()].into_iter().chain(request).collect();
-            post.running.push((target, self.open_pipe(target, post.phase == Phase::Keep, lines)));
+            post.running
+                .push((target, self.open_pipe(target, (post.phase == Phase::Keep).then_some(post.recoveries), lines)));
             post.next_at = self.now + NEXT_AFTER;
         }
         None

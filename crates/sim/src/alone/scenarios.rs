@@ -80,18 +80,22 @@ fn an_alert_rings_although_all_disks_are_full_or_hang() {
     }
 }
 
-/// The leader's page is tapped after the majority has gone. Each host is the survivor once, so one of them has led.
+/// The leader's page is tapped after the majority has gone. In the second world, the entry of that tap then waits for the disks.
 #[test]
 #[ignore = "slow"]
 fn a_tap_from_the_beginning_of_an_outage_counts_before_the_next_step() {
-    for host in 0..3 {
-        let plan = Plan {
-            minority: vec![host],
-            phones: [ContactMethod::Pushover; 3],
-            tap_percent: 100,
-            monitors: vec![monitor(Keying::Dedup, 500 * MS)],
-            ..plan(40)
-        };
-        assert_eq!(paged(plan), ["anna"], "host {host}");
+    for loss in [Loss::Kill, Loss::HungDisks] {
+        for host in 0..3 {
+            let plan = Plan {
+                loss,
+                minority: vec![host],
+                fails_all_disks: true,
+                phones: [ContactMethod::Pushover; 3],
+                tap_percent: 100,
+                monitors: vec![monitor(Keying::Dedup, 500 * MS)],
+                ..plan(40)
+            };
+            assert_eq!(paged(plan), ["anna"], "{loss:?}, host {host}");
+        }
     }
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chat::{DraftChange, DraftEntry, Outcome};
 use plainsong_consensus::{Body, Entry};
 use plainsong_replica::machine::Applied;
+use plainsong_replica::session::Recoveries;
 
 use super::ensure;
 use crate::alone::plan::{ALERT_ROOM, CLUSTER_ROOM, Loss, Plan, SPREAD_MAX, TEAM};
@@ -238,7 +239,13 @@ impl Alone {
             return (request.fate == Fate::Kept).then_some("alone_logged_alerts");
         }
         ensure!(Kept, !incidents.into_iter().flatten().any(|id| is_open(*id)), "{request:?} has resolved nothing");
+        // An incident that stays open is listed in the pages for others, and the end of a hold restarts it.
+        let stays_open =
+            request.fate == Fate::Kept && plan.monitors[request.alert].recoveries() == Recoveries::Revocable;
         let knows = |ring: &Ring| {
+            if stays_open && (ring.alerts.len() > 1 || plan.held_until(ALERT_ROOM) > 0) {
+                return false;
+            }
             let is_holder = ring.sender.0 == request.holder.0 && request.fate == Fate::Kept;
             ring.at > request.ended + IN_FLIGHT_MAX && (is_holder || ring.at > plan.outage.end + REJOIN_MAX)
         };
@@ -274,7 +281,7 @@ impl Alone {
             return None;
         }
         let read_by = tapped.tapped? + TAP_MAX;
-        // A page counts as answered if the tap on an older one is read after it. If that one was less urgent, the alert rings again.
+        // An acknowledgement uses up the taps on all earlier pages. If its own page was less urgent, the alert rings again, with a new one.
         let overtakes = |older: &Ring| {
             !older.is_critical && older.tapped.is_some_and(|at| tapped.at < at + TAP_MAX && at < read_by)
         };
@@ -289,6 +296,10 @@ impl Alone {
         };
         // While a part of the cluster serves, its leader pages until it hears from the others.
         let back = plan.outage.end + if plan.loses_majority() { 0 } else { REJOIN_MAX };
+        // Pushover is polled for a leader or a draft, and a short outage has neither.
+        let is_short = plan.outage.end - plan.outage.start < ALONE_AFTER + TAP_MAX;
+        let is_unpolled = !tapped.is_ntfy && !tapped.is_alone && is_short && read_by > plan.outage.start;
+        let read_by = if is_unpolled { read_by.max(plan.outage.end + REJOIN_MAX + TAP_MAX) } else { read_by };
         let knows = |ring: &&Ring| {
             ring.sender == tapped.sender
                 || tapped.is_alone && tapped.is_ntfy && ring.is_alone && has_kept(ring.sender)

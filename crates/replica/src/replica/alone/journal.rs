@@ -88,8 +88,8 @@ impl Journal {
         self.records.iter().filter_map(|(id, record)| Some((id, record, record.entry.alert()?)))
     }
 
-    pub fn has_more_than_alerts(&self) -> bool {
-        self.entries().any(|(_, entry)| entry.alert().is_none())
+    pub fn spares_pages(&self) -> bool {
+        self.entries().any(|(_, entry)| entry.spares_pages())
     }
 
     pub fn has_waited(&self, time: Duration, now: Instant) -> bool {
@@ -155,7 +155,8 @@ impl Journal {
         let record = self.records.get_mut(&id).expect("it was just found");
         record.entry = repeat.at(record.entry.time());
         self.actions.push(KeptAction::Write(id.clone(), record.entry.to_string()));
-        Admitted { is_new: false, file: Some(id) }
+        // Each repeat postpones the pages further.
+        Admitted { is_new: record.entry.is_revocable(), file: Some(id) }
     }
 
     /// Returns the alerts that must give way to a `new` one, or `None` if that is refused. It displaces what matters less, first from its

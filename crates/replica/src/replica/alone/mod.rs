@@ -30,6 +30,7 @@ use super::events::Action;
 use super::paging::cluster_watch;
 use super::tasks::{LeaderTask, TaskReply};
 use crate::machine::format_of;
+use crate::session::Recoveries;
 use crate::wire::PeerLine;
 use crate::wire::paging::PagingLine;
 pub use context::ALONE_AFTER;
@@ -39,7 +40,7 @@ pub(crate) use journal::Refusal;
 pub use messages::{KEPT_BYTES_MAX, KeptAction, KeptEvent, KeptId};
 use offers::Offers;
 pub use offers::offer_time;
-use outage::Outage;
+use outage::{Outage, TAPS_TIME};
 use replay::{Progress, Replay};
 
 /// The pause after this replica has failed to log what it has kept.
@@ -61,7 +62,7 @@ pub(crate) struct Alone {
     /// When this replica may next try to log its journal.
     next_replay: Instant,
     last_progress: Option<Instant>,
-    /// Whether the peers were last told to expect pages or taps.
+    /// Whether the peers were last told to expect entries that spare pages.
     has_announced: bool,
 }
 
@@ -80,9 +81,15 @@ impl Alone {
     }
 
     /// Keeps a monitor's request for a listed room. Returns the file that is being written for it, if any.
-    pub fn keep_alert(&mut self, cx: &mut Cx<'_>, command: Command) -> Result<Option<KeptId>, Refusal> {
+    pub fn keep_alert(
+        &mut self,
+        cx: &mut Cx<'_>,
+        command: Command,
+        recoveries: Recoveries,
+    ) -> Result<Option<KeptId>, Refusal> {
         let is_listed = |entry: &KeptEntry| entry.alert().is_some_and(|alert| cx.paging_setups.is_listed(alert.room));
-        let entry = KeptEntry::new(now(cx), command).filter(is_listed).ok_or(Refusal::NoAlert)?;
+        let entry = KeptEntry::new(now(cx), command).map(KeptEntry::late).filter(is_listed).ok_or(Refusal::NoAlert)?;
+        let entry = if recoveries == Recoveries::Revocable { entry.revocable() } else { entry };
         if self.journal.is_empty() {
             log::warn!("no replica within reach can store alerts, so this one keeps them");
         }
@@ -149,22 +156,24 @@ impl Alone {
         }
     }
 
-    /// Lets the leader wait for kept pages and taps, so that it wakes nobody again.
+    /// Lets the leader wait for kept pages, taps and recoveries, so that it wakes nobody again.
     fn announce(&mut self, cx: &mut Cx<'_>) {
-        let has_more_than_alerts = self.journal.has_more_than_alerts()
-            || self.replays.iter().any(|replay| replay.source != Source::Own && replay.has_more_than_alerts());
-        if std::mem::replace(&mut self.has_announced, has_more_than_alerts) != has_more_than_alerts {
+        let spares_pages = self.journal.spares_pages()
+            || self.replays.iter().any(|replay| replay.source != Source::Own && replay.spares_pages());
+        if std::mem::replace(&mut self.has_announced, spares_pages) != spares_pages {
             let (me, at) = (cx.id(), cx.now.at);
-            cx.replica().draft.expect_entries(me, has_more_than_alerts, at);
+            cx.replica().draft.expect_entries(me, spares_pages, at);
             for peer in cx.cluster.links.ids() {
-                tell(cx, peer, has_more_than_alerts);
+                tell(cx, peer, spares_pages);
             }
         }
     }
 
     fn advance_replays(&mut self, cx: &mut Cx<'_>) {
         let is_idle = self.replays.iter().all(|replay| replay.source != Source::Own);
-        if is_idle && !self.journal.is_empty() && self.next_replay <= cx.now.at && outage::is_served(cx) {
+        // Disks that have just stopped hanging count as slow for a while.
+        let can_store = outage::is_served(cx) || self.is_progressing(cx.now.at);
+        if is_idle && !self.journal.is_empty() && self.next_replay <= cx.now.at && can_store {
             let unlogged = self.journal.unlogged().map(|(id, entry)| (Some(id.clone()), entry.clone()));
             let gap = self.gap(cx).map(|gap| (None, gap));
             self.replays.push(Replay::new(Source::Own, unlogged.chain(gap).collect()));
@@ -217,7 +226,7 @@ impl Alone {
             has_restarted: !cx.cluster.was_in_contact,
             is_outdated: self.outage.is_outdated(now(cx)),
         };
-        let is_needed = self.outage.reads_taps_alone(cx) || scope.pages_kept;
+        let is_needed = self.outage.reads_taps_alone(cx) || self.journal.has_overdue_alert(at + TAPS_TIME);
         let may_page = !cx.is_stopping && !is_removed(cx) && !self.is_progressing(at);
         if cx.draft.is_open() && (!is_needed || !may_page || cx.draft.is_full()) {
             let lacks_peer = cx.cluster.addresses().keys().any(|id| *id != cx.id() && !cx.cluster.links.contains(*id));

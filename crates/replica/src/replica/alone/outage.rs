@@ -12,9 +12,9 @@ use crate::replica::context::Context;
 const HANG_MIN: Duration = Duration::from_secs(5);
 /// After this long, the peers are asked whether they serve. An election is over by then.
 const ASK_AFTER: Duration = Duration::from_secs(5);
-/// How long the pager reads taps into a draft before it goes on with the open incidents. Within this time, a write that has found no
+/// How long the pager reads taps into a draft before it pages from that. Within this time, a write that has found no
 /// majority is repeated, and Pushover is polled.
-const TAPS_TIME: Duration = Duration::from_secs(8);
+pub(super) const TAPS_TIME: Duration = Duration::from_secs(8);
 /// A state is outdated after this long without a leader.
 const OUTDATED_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 

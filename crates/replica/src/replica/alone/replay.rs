@@ -26,17 +26,17 @@ pub(super) struct Replay {
     written: Vec<KeptId>,
     in_flight: usize,
     has_failed: bool,
-    has_more_than_alerts: bool,
+    spares_pages: bool,
 }
 
 impl Replay {
     pub fn new(source: Source, entries: VecDeque<(Option<KeptId>, KeptEntry)>) -> Self {
-        let has_more_than_alerts = entries.iter().any(|(_, entry)| entry.alert().is_none());
-        Self { source, waiting: entries, written: Vec::new(), in_flight: 0, has_failed: false, has_more_than_alerts }
+        let spares_pages = entries.iter().any(|(_, entry)| entry.spares_pages());
+        Self { source, waiting: entries, written: Vec::new(), in_flight: 0, has_failed: false, spares_pages }
     }
 
-    pub fn has_more_than_alerts(&self) -> bool {
-        self.has_more_than_alerts
+    pub fn spares_pages(&self) -> bool {
+        self.spares_pages
     }
 
     pub fn on_reply(&mut self, is_logged: bool) {
@@ -73,7 +73,7 @@ impl Replay {
 fn loggable(cx: &Cx<'_>, entry: KeptEntry) -> Option<Command> {
     let plain = entry.command().filter(|command| match command {
         Command::Phone(phone) => matches!(**phone, PhoneEntry::Acknowledged(_)),
-        _ => entry.alert().is_some(),
+        _ => entry.alert().is_some() && !entry.is_revocable(),
     });
     let plain = plain.cloned();
     Some(Command::Kept(Box::new(entry))).filter(|kept| cx.formats.required_format(kept).is_none()).or(plain)

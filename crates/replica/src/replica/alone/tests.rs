@@ -43,6 +43,16 @@ fn only_consecutive_equal_notifications_of_one_key_count_once() {
 }
 
 #[test]
+fn each_repeat_of_a_revocable_recovery_reaches_the_draft_and_takes_no_more_room() {
+    let mut journal = Journal::default();
+    for key in ["a", "b"] {
+        assert_eq!(admit(&mut journal, alert(9, key, "", "38|#ops|db").revocable()), Ok(true));
+    }
+    assert_eq!(journal.entries().count(), 1);
+    assert!(!trigger(9, 1, "error").revocable().is_revocable());
+}
+
+#[test]
 fn a_sender_has_a_share_and_a_critical_alert_always_gets_in() {
     let mut journal = Journal::default();
     let mut fill = |sender, severity| {
@@ -84,7 +94,7 @@ impl Survivor {
     fn keep(&mut self, entry: &KeptEntry) -> Result<Option<KeptId>, Refusal> {
         let Replica { cx, requests, clients, tasks, .. } = &mut self.replica;
         let command = entry.command().expect("it has one").clone();
-        tasks.alone.run(cx, requests, &clients.online, |alone, cx| alone.keep_alert(cx, command))
+        tasks.alone.run(cx, requests, &clients.online, |alone, cx| alone.keep_alert(cx, command, Recoveries::Final))
     }
 
     /// Lets `seconds` pass, and returns the actions of that time.

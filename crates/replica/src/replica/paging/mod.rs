@@ -265,6 +265,10 @@ impl Pager {
             Some(Due::Work(mut work)) => {
                 if cx.draft.is_open() {
                     plan::limit_rounds(&mut work, now);
+                } else if self.channels.is_logging_tap(cx, room) {
+                    // The tap may cover any incident that has paged. If the disks hang or are full, a draft soon has it.
+                    work.incidents.retain(|incident| incident.steps == 0);
+                    self.retry_room(room);
                 }
                 self.review_duty(cx, room, &mut work);
                 self.act_on(cx, term, room, &work);

@@ -6,12 +6,14 @@ use crate::replica::Replica;
 use crate::replica::alone::KeptEvent;
 use crate::replica::alone::draft::DraftResult;
 use crate::replica::tasks::{AnyTask as _, TaskReply};
+use crate::session::Recoveries;
 use crate::session::messages::{SessionId, Slot};
 
 impl Replica {
-    pub(super) fn keep_alert(&mut self, session: SessionId, slot: Slot, command: Command) {
+    pub(super) fn keep_alert(&mut self, session: SessionId, slot: Slot, command: Command, recoveries: Recoveries) {
         let Self { cx, requests, clients, tasks, keepers, .. } = self;
-        let kept = tasks.alone.run(cx, requests, &clients.online, |alone, cx| alone.keep_alert(cx, command));
+        let kept =
+            tasks.alone.run(cx, requests, &clients.online, |alone, cx| alone.keep_alert(cx, command, recoveries));
         keepers.add(clients, (session, slot), kept, cx.now.at);
     }
 

@@ -42,7 +42,7 @@ impl Replica {
                 let waiter = WriteWaiter::Session(session, slot);
                 requests.write(cx, &command, WriteRequest { waiter, arrived, user, readers });
             }
-            SessionOp::Keep(command) => self.keep_alert(session, slot, command),
+            SessionOp::Keep(command, recoveries) => self.keep_alert(session, slot, command, recoveries),
             SessionOp::Read(query) => requests.read(cx, read(query, None)),
             SessionOp::ReadLocal(query) => requests.reads.push_local(read(query, None)),
             SessionOp::Enter { name, account, credential } => {

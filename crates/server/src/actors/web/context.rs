@@ -11,7 +11,7 @@ use chat::{AccountId, Arrival, ErrCode, Key, Millis, Name, Reading, Refusal, Ret
 use hyper::body::Incoming;
 use plainsong_replica::replica::fair_use::user::User;
 use plainsong_replica::session::limits::pace::RateDecision;
-use plainsong_replica::session::{SessionConfig, Standing};
+use plainsong_replica::session::{Recoveries, SessionConfig, Standing};
 use tokio::sync::Mutex;
 use tokio::time::{sleep_until, timeout};
 use xxhash_rust::xxh3::xxh3_64;
@@ -100,6 +100,7 @@ pub(super) struct PostContext<'a> {
     pub(super) client: IpAddr,
     pub(super) config: Cow<'a, SessionConfig>,
     sender: Sender,
+    recoveries: Recoveries,
     /// What the login has found out about the sender's integration key.
     accepted: OnceCell<AcceptedKey>,
     /// Whether the message has been submitted, and so may have been stored.
@@ -115,7 +116,15 @@ impl<'a> PostContext<'a> {
     ) -> Self {
         let stricter = client.is_from_outside.then(|| config.for_stranger()).flatten();
         let config = stricter.map_or(Cow::Borrowed(config), Cow::Owned);
-        Self { listener, client: client.address, config, sender, accepted: OnceCell::new(), is_begun: false }
+        Self {
+            listener,
+            client: client.address,
+            config,
+            sender,
+            recoveries: client.recoveries,
+            accepted: OnceCell::new(),
+            is_begun: false,
+        }
     }
 
     /// Records what a successful login has found out about an integration key.
@@ -195,8 +204,9 @@ impl<'a> PostContext<'a> {
             return Err(refused);
         }
         let login = self.sender.login();
-        let (session, entered) =
-            KeepingSession::open(self.listener, self.client, &self.config, &login, refused).await?;
+        let config = SessionConfig { keeps_alerts: Some(self.recoveries), ..SessionConfig::clone(&self.config) };
+        let pipe = SessionPipe::open(&self.listener.session_factory, self.client, &config);
+        let (session, entered) = KeepingSession::open(pipe, &login, refused).await?;
         self.finish_login(entered).map(|()| PostSession::Keeping(session))
     }
 

@@ -2,14 +2,11 @@
 //!
 //! That state may be outdated, so nothing that it says is passed on. The sender gets the refusal with which the cluster has failed.
 
-use std::net::IpAddr;
 use std::time::Duration;
 
 use chat::{RetryCode, split_field};
-use plainsong_replica::session::SessionConfig;
 use tokio::time::{Instant, timeout};
 
-use super::HttpListener;
 use super::session_pipe::SessionPipe;
 use crate::http::posts::reply::{PostReply, RefusalCode, RefusedPost, Success};
 
@@ -35,17 +32,19 @@ fn is_kept(refused: &RefusedPost) -> bool {
     refused.code == RefusalCode::Retry(Some(RetryCode::Unknown))
 }
 
+fn is_repeated(refused: &RefusedPost, waited: Duration) -> bool {
+    is_outage(refused) && !is_kept(refused) && waited >= QUEUED_MIN
+}
+
 impl KeepingSession {
-    /// Logs in after the cluster has failed with `refusal`. Returns the session with the reply to its login, or else that refusal.
+    /// Logs in at a session that keeps alerts, after the cluster has failed with `refusal`. Returns it with the reply to its login, or else
+    /// that refusal.
     pub(super) async fn open(
-        listener: &HttpListener,
-        client: IpAddr,
-        config: &SessionConfig,
+        pipe: SessionPipe,
         login: &str,
         refusal: RefusedPost,
     ) -> Result<(Self, Success), RefusedPost> {
-        let config = SessionConfig { keeps_alerts: true, ..config.clone() };
-        let mut session = Self { pipe: SessionPipe::open(&listener.session_factory, client, &config), refusal };
+        let mut session = Self { pipe, refusal };
         match session.ask(login).await {
             Some(Ok(entered)) => Ok((session, entered)),
             Some(Err(_)) | None => Err(session.refusal),
@@ -67,12 +66,28 @@ impl KeepingSession {
             loop {
                 let began = Instant::now();
                 match self.pipe.ask(line).await {
-                    Some(Err(refused))
-                        if is_outage(&refused) && !is_kept(&refused) && began.elapsed() >= QUEUED_MIN => {}
+                    Some(Err(refused)) if is_repeated(&refused, began.elapsed()) => {}
                     reply => return reply,
                 }
             }
         };
         timeout(ASK_MAX, asking).await.ok().flatten()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_request_that_has_failed_in_a_queue_is_repeated() {
+        for (code, waited, expected) in [
+            (RetryCode::Busy, QUEUED_MIN, true),
+            (RetryCode::NoQuorum, Duration::ZERO, false),
+            (RetryCode::SlowDown, QUEUED_MIN, false),
+            (RetryCode::Unknown, QUEUED_MIN, false),
+        ] {
+            assert_eq!(is_repeated(&RefusedPost::retry(code, "why"), waited), expected, "{code:?}");
+        }
     }
 }

@@ -52,6 +52,7 @@ use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use plainsong_platform::tcp;
+use plainsong_replica::session::Recoveries;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -73,6 +74,7 @@ use crate::actors::threads::files::FileThreads;
 use crate::http::metrics_access::{MetricsAccess, WebRequest};
 use crate::http::paging::pagerduty;
 use crate::http::posts::arrival::{ArrivalClock, Prelude};
+use crate::http::posts::is_from_alertmanager_or_grafana;
 use crate::http::posts::query::PostParameters;
 use crate::http::posts::submission::PostKind;
 use crate::http::proxies::{FORWARDED_FOR, Network, client, is_listed};
@@ -250,7 +252,7 @@ pub async fn serve(
     let refused = peer.as_ref().err().copied();
     let becomes_web_socket = Cell::new(false);
     let is_from_outside = listener.settings.is_public || listener.session_factory.is_from_outside(address);
-    let client = Cell::new(WebClient { address, is_from_outside });
+    let client = Cell::new(WebClient { address, is_from_outside, recoveries: Recoveries::Final });
     let peer = RefCell::new(peer.ok());
     let http_connection =
         HttpConnection { listener, address, client, refused, here, peer, becomes_web_socket, descriptor, prelude };
@@ -295,7 +297,9 @@ impl HttpConnection {
     async fn answer(&self, request: Request<Incoming>) -> Response<HttpBody> {
         // A proxy may use the connection for many clients, and need not mark each request.
         let is_from_outside = self.client.get().is_from_outside || strangers::is_forwarded(request.headers());
-        let client = WebClient { address: self.client(request.headers()), is_from_outside };
+        let recoveries =
+            if is_from_alertmanager_or_grafana(request.headers()) { Recoveries::Revocable } else { Recoveries::Final };
+        let client = WebClient { address: self.client(request.headers()), is_from_outside, recoveries };
         self.client.set(client);
         let route = route(request.method(), request.uri().path());
         // A page of another replica may read the answer.

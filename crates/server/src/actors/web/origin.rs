@@ -6,6 +6,7 @@ use std::time::{Instant, SystemTime};
 
 use chat::{Arrival, Millis};
 use plainsong_platform::tcp;
+use plainsong_replica::session::Recoveries;
 
 use crate::http::posts::arrival::{ArrivalClock, Prelude, Received};
 
@@ -16,6 +17,8 @@ pub(super) struct WebClient {
     pub address: IpAddr,
     /// Whether the request may come from the internet, by [`crate::http::strangers`].
     pub is_from_outside: bool,
+    /// What its recoveries mean if they have to be kept.
+    pub recoveries: Recoveries,
 }
 
 /// The client and the connection of one request. It must not outlive that connection.

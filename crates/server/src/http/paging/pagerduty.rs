@@ -18,7 +18,7 @@ use chat::limits::ALERT_TITLE_BYTES_MAX;
 use chat::{
     Alert, AlertLink, AlertList, Arrival, Dedup, ErrCode, Key, Name, Reading, Refusal, Reply, RetryCode, Severity,
 };
-use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue, USER_AGENT};
+use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use hyper::{Response, StatusCode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -66,8 +66,7 @@ pub fn routing_key(body: &[u8]) -> Result<RoutingKey, Refusal> {
 /// Returns whether an event cannot be a copy that a newer one has overtaken. With an `Idempotency-Key`, it goes to one host only.
 /// Alertmanager and Grafana finish with all hosts before they send a group's next event.
 pub fn is_in_order(headers: &HeaderMap) -> bool {
-    let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
-    headers.contains_key("idempotency-key") || agent.starts_with("Alertmanager/") || agent.starts_with("Grafana")
+    headers.contains_key("idempotency-key") || crate::http::posts::is_from_alertmanager_or_grafana(headers)
 }
 
 fn parse_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {

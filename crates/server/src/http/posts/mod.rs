@@ -113,6 +113,12 @@ pub fn is_from_alertmanager(headers: &HeaderMap) -> bool {
     headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Alertmanager/"))
 }
 
+/// Returns whether the sender is Alertmanager, or the one inside Grafana.
+pub fn is_from_alertmanager_or_grafana(headers: &HeaderMap) -> bool {
+    is_from_alertmanager(headers)
+        || headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Grafana"))
+}
+
 #[cfg(test)]
 mod group_tests;
 #[cfg(test)]

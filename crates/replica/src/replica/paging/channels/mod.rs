@@ -41,7 +41,7 @@ use ntfy::Ntfy;
 pub(super) use pushover::PUSHOVER_PAUSE;
 use pushover::Pushover;
 pub(crate) use service::Requester;
-use service::{read, repeat_pending_writes, write};
+use service::{pending_writes, read, repeat_pending_writes, write};
 use signer::Signer;
 
 /// The connections to both services, with the subscription.
@@ -114,6 +114,13 @@ impl Channels {
         let is_polling = signer.is_some_and(|signer| self.ntfy.poll_recent(&signer, cx.now.at));
         self.advance(cx);
         is_polling
+    }
+
+    /// Returns whether this replica has read a tap on a page of the room, and the disks have yet to take it.
+    pub fn is_logging_tap(&self, cx: &Cx<'_>, room: AccountId) -> bool {
+        let refused = self.unwritten.iter().filter(|_| cx.cluster.are_too_many_full());
+        let is_tap = |entry: &PhoneEntry| matches!(entry, PhoneEntry::Acknowledged(page) if page.room == Some(room));
+        pending_writes(cx).chain(refused).any(is_tap)
     }
 
     /// Returns what this replica has found out about the services.

@@ -43,13 +43,14 @@ pub(super) fn write(cx: &mut Cx<'_>, entry: PhoneEntry) {
     cx.write(Tag::Phone(PhoneTag::Write(entry.clone())), &Command::Phone(Box::new(entry)));
 }
 
-/// Gives a new draft the receipts and taps whose writes still wait, as they do for disks that hang.
+/// Returns the receipts and taps whose writes still wait, as they do for disks that hang.
+pub(super) fn pending_writes<'a>(cx: &'a Cx<'_>) -> impl Iterator<Item = &'a PhoneEntry> {
+    cx.pending().filter_map(|tag| if let Tag::Phone(PhoneTag::Write(entry)) = tag { Some(entry) } else { None })
+}
+
+/// Gives them to a new draft.
 pub(super) fn repeat_pending_writes(cx: &mut Cx<'_>) {
-    let pending = cx.pending().filter_map(|tag| match tag {
-        Tag::Phone(PhoneTag::Write(entry)) => Some(entry.clone()),
-        _ => None,
-    });
-    for entry in Vec::from_iter(pending) {
+    for entry in Vec::from_iter(pending_writes(cx).cloned()) {
         cx.write_unawaited(&Command::Phone(Box::new(entry)));
     }
 }
