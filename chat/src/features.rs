@@ -198,7 +198,7 @@ features! {
     /// A person can mark a chat as unread.
     UnreadMarks = 18,
 
-    /// [`crate::Urgency`] is the only order of severities, and a trigger without one ranks above a warning.
+    /// [`crate::pager::Urgency`] is the only order of severities, and a trigger without one ranks above a warning.
     OneScale = 19,
     /// Paging hours can hold only warnings, and never hold the cluster's own incidents.
     HoursFor = 19,

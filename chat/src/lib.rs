@@ -16,16 +16,23 @@
 //!   Reply / ServerLine -> bytes  <--------------------------+
 //! ```
 //!
+//! The source has five layers. Each imports only from those above it in this list, by their names, which `tests/tidy` checks.
+//!
+//! 1. `types`, `storage`, `grammar`, [`limits`] and `features`: values, and how they are stored and printed.
+//! 2. `core`: the context of an entry, the trait `Rule`, membership and access.
+//! 3. [`pager`]: incidents, schedules and phones.
+//! 4. [`requests`]: all that can be asked for, with the rules of the chat.
+//! 5. `dispatch`: commands, and the table of [`reads`].
+//!
 //! `docs/reference/glossary.md` defines the manual's terms.
 
-mod credentials;
+mod core;
+mod dispatch;
 mod features;
 mod fnv;
 mod grammar;
-mod pager;
-pub mod reads;
+pub mod pager;
 pub mod requests;
-mod rules;
 mod storage;
 mod types;
 
@@ -44,54 +51,32 @@ pub use map_storage::MapStorage;
 
 /// The traits that [`Storage`] combines. Import them to call storage methods on a concrete type.
 pub mod prelude {
-    pub use crate::{
-        AccountStorage, ActivityItemStorage, ActivityStorage, AlertStorage, ChoiceStorage, ContactStorage, FactStorage,
-        ImportStorage, InboxStorage, IncidentArchiveStorage, IntegrationStorage, KeyStorage, LinkStorage,
-        MailboxStorage, MemberStorage, MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage,
-        RetentionStorage, RoomStorage, RowStorage, ScheduleStorage, StorageBase, SubscriptionStorage, ThreadStorage,
-        TicketStorage,
+    pub use crate::storage::pager::{
+        AlertStorage, ContactStorage, IncidentArchiveStorage, PagingRecordStorage, PagingStorage, ScheduleStorage,
+    };
+    pub use crate::storage::{
+        AccountStorage, ActivityItemStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage,
+        IntegrationStorage, KeyStorage, LinkStorage, MailboxStorage, MemberStorage, MessageStorage, ProfileStorage,
+        RetentionStorage, RoomStorage, RowStorage, StorageBase, SubscriptionStorage, ThreadStorage, TicketStorage,
     };
 }
 
-pub use credentials::find_password_command;
+pub use crate::core::callers::Callers;
+pub use crate::core::effect::{ActivityKind, Effect};
+pub use crate::core::message_extras::MessageExtras;
+pub use crate::core::outcome::Outcome;
+pub use crate::core::quota::Quota;
+pub use crate::core::rule::{ChangeKind, Cost};
+pub use crate::core::saved::{SavedItem, reminder_link};
+pub use dispatch::apply::{apply, predict_outcome};
+pub use dispatch::command::{Command, recipient};
+pub use dispatch::declaration::Read;
+pub use dispatch::draft::{DraftChange, DraftEntry, DraftScope, Drafted};
+pub use dispatch::kept::{Gap, KeptAlert, KeptEntry};
+pub use dispatch::reads;
+pub use dispatch::reads::{Answer, Query, answer};
 pub use features::{FLOOR_FORMAT, Feature, NEWEST_FORMAT, OLDEST_PEER_RELEASE};
-pub use grammar::code::{ByeCode, Code, ErrCode, NoteCode, RetryCode};
-pub use grammar::comma_separated;
-pub use grammar::data_line::{Acknowledgement, DataLine, ReplicaLine};
-pub use grammar::field::split_field;
-pub use grammar::hex::Hex;
-pub use grammar::line::{Framer, Line, LineItem};
-pub use grammar::message_event::{EventDetail, MessageEvent, PageFields};
-pub use grammar::notice_time::{convert_notice_times, notice_time};
-pub use grammar::ok_line::OkLine;
-pub use grammar::refusal::Refusal;
-pub use grammar::reply::{Reply, Role};
-pub use grammar::server_line::ServerLine;
-pub use grammar::time::Millis;
-pub use pager::*;
-pub use reads::access::{Access, AccessState};
-pub use reads::activity::{ActivityItem, ActivityPage};
-pub use reads::away::{RecentMessage, UnreadSummary};
-pub use reads::batch::RenderedMessage;
-pub use reads::chats::ReadPosition;
-pub use reads::declaration::Read;
-pub use reads::devices::{Devices, ListedTicket};
-pub use reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget};
-pub use reads::groups::GroupSummary;
-pub use reads::history::HistoryLines;
-pub use reads::import_survey::{Fingerprint, HolderState, ImportSurvey, NameHolder, SurveyList, SurveyPage, SurveyRow};
-pub use reads::imports::{ImportInquiry, ImportStatus};
-pub use reads::integrations::NamedIntegration;
-pub use reads::login::{Credential, LoggedIn};
-pub use reads::mentions::{MentionWarnings, ShadowedMention, UnmatchedMention};
-pub use reads::people::{AccountProfile, NamedLink, Pins, Traits};
-pub use reads::shown::ShownRanges;
-pub use reads::threads::{ThreadDetails, ThreadPage, ThreadSummary};
-pub use reads::undelivered::Undelivered;
-pub use reads::unpushed::{EarlierPush, PushProgress, Unpushed, UnpushedChat};
-pub use reads::{Answer, Query, answer};
-/// The compiled form of a [`Pattern`].
-pub use regex_lite::Regex;
+pub use grammar::*;
 pub use requests::activity::{ActivityRequest, SeenChange};
 pub use requests::admin::ONLY_ADMINS;
 pub use requests::admin::acceptance::Acceptance;
@@ -105,15 +90,44 @@ pub use requests::company::entry::{CompanyAction, CompanyEntry, SignIn};
 pub use requests::company::label::CompanyLabel;
 pub use requests::company::links::CompanyIdentity;
 pub use requests::company::{CompanyRequest, Grant};
+pub use requests::credentials::find_password_command;
+pub use requests::erasure::Erasure;
 pub use requests::find::{Phrase, SEARCH_RESULTS_MAX, SearchQuery, SearchScope, contains_link};
+pub use requests::forget::ForgetRecord;
 pub use requests::integrations::changes::{IntegrationAction, IntegrationChange, NewIntegration, ONLY_KEY_MANAGERS};
-pub use requests::later::{LaterRequest, SavedItem, reminder_link, saved_messages};
+pub use requests::later::{LaterRequest, saved_messages};
+pub use requests::line::{Framer, Line, LineItem};
 pub use requests::message_changes::{MessageChange, MessageRequest};
 pub use requests::names::NameCollector;
+pub use requests::operator::{AccountChange, AccountOverview, RoomOverview};
+pub use requests::paging::schedule::ScheduleRequest;
 pub use requests::pictures::{PictureChange, picture_parts};
 pub use requests::pins::PinRequest;
 pub use requests::profiles::{NewStatus, ProfileChange};
 pub use requests::pruning::PruneBlocks;
+pub use requests::reads::access::{Access, AccessState};
+pub use requests::reads::activity::{ActivityItem, ActivityPage};
+pub use requests::reads::away::{RecentMessage, UnreadSummary};
+pub use requests::reads::batch::RenderedMessage;
+pub use requests::reads::chats::ReadPosition;
+pub use requests::reads::devices::{Devices, ListedTicket};
+pub use requests::reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget};
+pub use requests::reads::groups::GroupSummary;
+pub use requests::reads::history::HistoryLines;
+pub use requests::reads::import_survey::{
+    Fingerprint, HolderState, ImportSurvey, NameHolder, SurveyList, SurveyPage, SurveyRow,
+};
+pub use requests::reads::imports::{ImportInquiry, ImportStatus};
+pub use requests::reads::integrations::NamedIntegration;
+pub use requests::reads::login::{Credential, LoggedIn};
+pub use requests::reads::mentions::{MentionWarnings, ShadowedMention, UnmatchedMention};
+pub use requests::reads::people::{AccountProfile, NamedLink, Pins, Traits};
+pub use requests::reads::removal_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
+pub use requests::reads::shown::ShownRanges;
+pub use requests::reads::threads::{ThreadDetails, ThreadPage, ThreadSummary};
+pub use requests::reads::undelivered::Undelivered;
+pub use requests::reads::unpushed::{EarlierPush, PushProgress, Unpushed, UnpushedChat};
+pub use requests::retention::legacy::protect_earlier_history;
 pub use requests::rooms::MemberSummary;
 pub use requests::rooms::archive::ArchiveRequest;
 pub use requests::rooms::changes::RoomRequest;
@@ -128,67 +142,5 @@ pub use requests::typing::{Audience, TypingNotice};
 pub use requests::unread_marks::UnreadRequest;
 pub use requests::versions::ChatVersion;
 pub use requests::{Parsed, Request};
-pub use rules::command::{Command, Principal, recipient};
-pub use rules::effect::Effect;
-pub use rules::erasure::Erasure;
-pub use rules::forget::ForgetRecord;
-pub use rules::message_extras::MessageExtras;
-pub use rules::notices::ActivityKind;
-pub use rules::operator::{AccountChange, AccountOverview, RoomOverview};
-pub use rules::outcome::Outcome;
-pub use rules::quota::Quota;
-pub use rules::retention::legacy::protect_earlier_history;
-pub use rules::rule::{ChangeKind, Cost};
-pub use rules::{apply, predict_outcome};
-pub use storage::Storage;
-pub use storage::accounts::{Account, AccountStorage};
-pub use storage::activity::{ActivityRecord, ActivityStorage};
-pub use storage::activity_items::{ActivityItemStorage, ItemCause, ItemRecord};
-pub use storage::base::StorageBase;
-pub use storage::choices::ChoiceStorage;
-pub use storage::encoding::Encoding;
-pub use storage::facts::FactStorage;
-pub use storage::imports::ImportStorage;
-pub use storage::inboxes::InboxStorage;
-pub use storage::integrations::{IntegrationFilter, IntegrationStorage};
-pub use storage::keys::{IdempotencyRecord, KeyStorage, OPERATOR};
-pub use storage::links::LinkStorage;
-pub use storage::mailboxes::{HistoryPage, HistoryPosition, MailboxItem, MailboxStorage, Received};
-pub use storage::members::{MemberStorage, UnreadKind, UnreadTally};
-pub use storage::messages::{Envelope, MessageRecord, MessageStorage, RecordVisitor};
-pub use storage::names::{AccountNames, NameChanges, NamesSnapshot, NetNameChanges};
-pub use storage::profiles::ProfileStorage;
-pub use storage::retention::{AgreedTime, Delivery, RetentionStorage};
-pub use storage::rooms::RoomStorage;
-pub use storage::rows::{Row, RowOwner, RowStorage};
-pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
-pub use storage::threads::{ThreadRecord, ThreadStorage};
-pub use storage::tickets::TicketStorage;
-pub use types::fact::{Choice, Fact, Facts, Level, Reaction};
-pub use types::fence::Fenced;
-pub use types::file::{File, FileHash, FileKind, FileName};
-pub use types::import::{ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage};
-pub use types::import_trace::{ImportOrigin, ImportTrace};
-pub use types::integration::{Integration, IntegrationId, IntegrationKey, KeyLogin, KeyPurpose, KeyReadings, Reading};
-pub use types::key::{BadKey, Key};
-pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken};
-pub use types::mention::Mentions;
-pub use types::mention::scripts::{is_cjk_punctuation, is_unspaced};
-pub use types::mention::teams::{ON_CALL, ON_CALL_PREFIX, OnCallMention};
-pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};
-pub use types::message_link::MessageLink;
-pub use types::name::{BadName, Name, PAGER};
-pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};
-pub use types::pattern::Pattern;
-pub use types::picture::Picture;
-pub use types::profile::{DisplayName, PasswordReset, Pause, Person, Profile, QuietHours, role_word};
-pub use types::push_hosts::PushHosts;
-pub use types::room::{
-    ConversationEvent, Departure, EventKind, MemberRecord, ReadMark, Room, RoomChange, RoomMember, UNKNOWN_ADDER,
-    topic_by_word,
-};
-pub use types::status::{Status, StatusText};
-pub use types::subscription::{Device, Endpoint, PushKey, Subscription, SubscriptionId};
-pub use types::terms::each_term;
-pub use types::text::{BadText, Text};
-pub use types::ticket::{TICKET_PREFIX, TicketDetails, TicketHash, TicketId};
+pub use storage::*;
+pub use types::*;

@@ -3,53 +3,58 @@
 //! Each subject has its own trait, and [`Storage`] is their sum. No trait promises durability: the caller wraps commands and their index
 //! in a transaction. `plainsong_testkit::conformance` checks an implementation against the documentation of these traits.
 
-pub(super) mod accounts;
-pub(super) mod activity;
-pub(super) mod activity_items;
-pub(super) mod base;
-pub(super) mod choices;
-pub(super) mod encoding;
-pub(super) mod facts;
-pub(super) mod imports;
-pub(super) mod inboxes;
-pub(super) mod integrations;
-pub(super) mod keys;
-pub(super) mod links;
-pub(super) mod mailboxes;
-pub(super) mod members;
-pub(super) mod messages;
-pub(super) mod names;
-pub(super) mod profiles;
-pub(super) mod retention;
-pub(super) mod rooms;
-pub(super) mod rows;
-pub(super) mod subscriptions;
-pub(super) mod threads;
-pub(super) mod tickets;
+mod accounts;
+mod activity;
+mod activity_items;
+mod base;
+mod choices;
+pub(crate) mod encoding;
+mod facts;
+mod imports;
+mod inboxes;
+mod integrations;
+mod keys;
+mod links;
+mod mailboxes;
+mod members;
+mod messages;
+mod names;
+pub(crate) mod pager;
+mod profiles;
+mod retention;
+mod rooms;
+pub(crate) mod rows;
+mod subscriptions;
+mod threads;
+mod tickets;
 
-use crate::{
+pub use accounts::{Account, AccountStorage};
+pub use activity::{ActivityRecord, ActivityStorage};
+pub use activity_items::{ActivityItemStorage, ItemCause, ItemRecord};
+pub use base::StorageBase;
+pub use choices::ChoiceStorage;
+pub use encoding::Encoding;
+pub use facts::FactStorage;
+pub use imports::ImportStorage;
+pub use inboxes::InboxStorage;
+pub use integrations::{IntegrationFilter, IntegrationStorage};
+pub use keys::{IdempotencyRecord, KeyStorage, OPERATOR};
+pub use links::LinkStorage;
+pub use mailboxes::{HistoryPage, HistoryPosition, MailboxItem, MailboxStorage, Received};
+pub use members::{MemberStorage, UnreadKind, UnreadTally};
+pub use messages::{Envelope, MessageRecord, MessageStorage, RecordVisitor};
+pub use names::{AccountNames, NameChanges, NamesSnapshot, NetNameChanges};
+pub use profiles::ProfileStorage;
+pub use retention::{AgreedTime, Delivery, RetentionStorage};
+pub use rooms::RoomStorage;
+pub use rows::{Row, RowOwner, RowStorage};
+pub use subscriptions::{Subscribed, SubscriptionStorage};
+pub use threads::{ThreadRecord, ThreadStorage};
+pub use tickets::TicketStorage;
+
+use pager::{
     AlertStorage, ContactStorage, IncidentArchiveStorage, PagingRecordStorage, PagingStorage, ScheduleStorage,
 };
-use accounts::AccountStorage;
-use activity::ActivityStorage;
-use activity_items::ActivityItemStorage;
-use choices::ChoiceStorage;
-use facts::FactStorage;
-use imports::ImportStorage;
-use inboxes::InboxStorage;
-use integrations::IntegrationStorage;
-use keys::KeyStorage;
-use links::LinkStorage;
-use mailboxes::MailboxStorage;
-use members::MemberStorage;
-use messages::MessageStorage;
-use profiles::ProfileStorage;
-use retention::RetentionStorage;
-use rooms::RoomStorage;
-use rows::RowStorage;
-use subscriptions::SubscriptionStorage;
-use threads::ThreadStorage;
-use tickets::TicketStorage;
 
 /// The storage of accounts, rooms and messages that applying a command needs. It combines the traits for each subject. To call their
 /// methods on a concrete type, import [`crate::prelude`].
@@ -58,7 +63,7 @@ use tickets::TicketStorage;
 ///
 /// Any account id, any id after which to continue and any range may be passed, up to `u64::MAX`. An account that does not exist (deleted,
 /// or never created) has no messages and no idempotency keys, and an empty range contains nothing. Ids and indexes that are *written* fit
-/// an `i64`. The digest in an [`IdempotencyRecord`](crate::IdempotencyRecord) takes all 64 bits.
+/// an `i64`. The digest in an [`IdempotencyRecord`] takes all 64 bits.
 pub trait Storage:
     AccountStorage
     + ActivityItemStorage

@@ -1,4 +1,4 @@
-//! Finds import cycles between the files of a folder, and between sibling folders.
+//! Finds import cycles between the files of a folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,41 +24,6 @@ pub fn siblings<'s>(folder: &str, prefix: &[&str], sources: &'s [Source]) -> BTr
         paths.filter_map(|path| resolve(&path, &module, prefix, &files)).filter(|to| *to != file).collect()
     };
     codes.iter().map(|(file, code)| (*file, imported(file, code))).collect()
-}
-
-/// Returns each of `modules`, which are top-level modules of the crate in `root`, with the others that it imports. A module consists of
-/// `NAME.rs` and the folder `NAME`. An item that the crate's root re-exports counts for the module that defines it.
-pub fn sibling_folders<'s>(
-    root: &str,
-    modules: &[&'s str],
-    sources: &'s [Source],
-) -> BTreeMap<&'s str, BTreeSet<&'s str>> {
-    let mut defined_in = BTreeMap::new();
-    let lib = sources.iter().find(|source| source.path == format!("{root}/lib.rs")).map_or("", Source::production);
-    for &module in modules {
-        defined_in.insert(module, module);
-        for path in paths(lib, module) {
-            defined_in.insert(path[path.len() - 1], module);
-        }
-    }
-    let mut imported: BTreeMap<_, _> = modules.iter().map(|module| (*module, BTreeSet::new())).collect();
-    for source in sources {
-        let file = source.path.strip_prefix(&format!("{root}/")).and_then(|file| file.strip_suffix(".rs"));
-        let from = file.map(module).unwrap_or_default();
-        let Some(imports) = from.first().and_then(|top| imported.get_mut(top)) else { continue };
-        let code = source.production();
-        for path in paths(code, "crate").into_iter().chain(paths(code, "super")) {
-            let ups = path.iter().take_while(|word| **word == "super").count();
-            let starts_at_root = ups == 0 || ups == from.len();
-            if starts_at_root
-                && let Some(to) = path.get(ups.max(1)).and_then(|name| defined_in.get(name))
-                && *to != from[0]
-            {
-                imports.insert(*to);
-            }
-        }
-    }
-    imported
 }
 
 fn module(file: &str) -> Vec<&str> {

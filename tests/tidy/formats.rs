@@ -7,10 +7,10 @@ use crate::source::{Source, is_word, uses};
 const LIST: &str = include_str!("../../chat/src/features.rs");
 /// The rules, and the storage with its reads.
 const MAY_KNOW: [&str; 6] = [
+    "chat/src/core/",
+    "chat/src/dispatch/",
     "chat/src/pager/",
-    "chat/src/reads/",
     "chat/src/requests/",
-    "chat/src/rules",
     "chat/src/storage/",
     "crates/storage/src/",
 ];

@@ -8,6 +8,7 @@ mod features;
 mod formats;
 mod guarantees;
 mod imports;
+mod layers;
 mod links;
 mod markdown;
 mod ports;
@@ -30,13 +31,13 @@ const THIN_ACTORS: [&str; 5] = [
 const MAY_IMPORT: &[(&str, &[&str], &str)] = &[
     ("machine", &[], "applying an entry depends only on the entry and the state"),
     ("time_zones", &[], "converting a time needs only the time zone database"),
-    ("paging", &["time_zones"], "the on-call order and the holds depend only on a room's settings and the time"),
+    ("on_call", &["time_zones"], "the on-call order and the holds depend only on a room's settings and the time"),
     ("quiet_hours", &["time_zones"], "a pause depends only on a profile and the time"),
-    ("session", &["paging", "quiet_hours", "time_zones"], "a session knows nothing of replication"),
-    ("wire", &["machine", "paging"], "the messages between replicas do not depend on what a replica does with them"),
+    ("session", &["on_call", "quiet_hours", "time_zones"], "a session knows nothing of replication"),
+    ("wire", &["machine", "on_call"], "the messages between replicas do not depend on what a replica does with them"),
     (
         "replica",
-        &["machine", "paging", "quiet_hours", "session", "time_zones", "wire"],
+        &["machine", "on_call", "quiet_hours", "session", "time_zones", "wire"],
         "the replica connects the other modules",
     ),
 ];
@@ -50,11 +51,6 @@ const WITHOUT_CYCLES: [(&str, &[&str]); 6] = [
     ("crates/replica/src/wire", &["wire"]),
     ("crates/server/src/http", &["http"]),
 ];
-
-/// Top-level modules of a crate whose imports of each other point one way. In `chat`, `rules` dispatches to `requests`, which uses its
-/// context, so each of the two is checked against the others.
-const FOLDERS_WITHOUT_CYCLES: [(&str, &[&str]); 2] =
-    [("chat/src", &["reads", "requests", "storage"]), ("chat/src", &["reads", "rules", "storage"])];
 
 /// Returns whether a file belongs to the product, as opposed to its tests, drills and measurements.
 fn is_product(path: &str) -> bool {
@@ -110,21 +106,10 @@ fn files_have_no_import_cycles() {
     assert_none(&cycles(sources()));
 }
 
-fn folder_cycles(sources: &[Source]) -> Vec<String> {
-    let of = |(root, modules): (&str, &'static [&'static str])| {
-        let mut folders = cycles::cycle(cycles::sibling_folders(root, modules, sources))?;
-        folders.push(folders[0]);
-        Some(format!(
-            "{root}: {}: each of these modules imports the next: move code until the imports point one way",
-            folders.join(" -> ")
-        ))
-    };
-    FOLDERS_WITHOUT_CYCLES.into_iter().filter_map(of).collect()
-}
-
 #[test]
-fn sibling_folders_have_no_import_cycles() {
-    assert_none(&folder_cycles(sources()));
+fn the_layers_of_the_chat_know_only_those_below() {
+    assert_none(&sources().iter().flat_map(layers::wrong_imports).collect::<Vec<_>>());
+    assert_none(&layers::wrong_calls(sources()));
 }
 
 fn impurities(source: &Source) -> Vec<String> {
@@ -187,6 +172,7 @@ fn only_one_crate_knows_the_platform() {
 
 /// Finds requests that `measure siege` never sends. That load test checks that one client cannot stall the others.
 fn requests_without_attack(sources: &[Source]) -> Vec<String> {
+    const NUMBERS: &str = "chat/src/grammar/numbers.rs";
     const ATTACKS: &str = "crates/lab/src/measure/siege/attacks/";
     let attacks = sources.iter().filter(|source| source.path.starts_with(ATTACKS));
     let lines = attacks.flat_map(|source| source.text.lines()).filter(|line| !line.trim_start().starts_with("//"));
@@ -196,19 +182,16 @@ fn requests_without_attack(sources: &[Source]) -> Vec<String> {
         .flat_map(|string| string.split("\\n"))
         .filter_map(|request| request.split('|').next())
         .collect();
-    let list = sources.iter().filter(|source| source.path == "chat/src/requests/mod.rs");
-    let rows = list
-        .filter_map(|list| list.text.split_once("\nops! {\n")?.1.split_once('}'))
-        .flat_map(|(rows, _)| rows.lines());
+    let list = sources.iter().filter(|source| source.path == NUMBERS).flat_map(|list| list.text.lines());
     let ops: Vec<_> =
-        rows.filter_map(|row| row.trim().strip_prefix('"')?.split_once(':')?.0.split_once("\" ")).collect();
+        list.filter_map(|row| row.strip_prefix("pub const ")?.strip_suffix("\";")?.split_once(": &str = \"")).collect();
     if ops.is_empty() {
-        return vec!["chat/src/requests/mod.rs: `ops!` was not found; update tests/tidy/main.rs".to_owned()];
+        return vec![format!("{NUMBERS}: no op was found; update tests/tidy/main.rs")];
     }
-    let is_sent = |(number, name): &(&str, &str)| sent.iter().any(|op| op == number || op.eq_ignore_ascii_case(name));
+    let is_sent = |(name, number): &(&str, &str)| sent.iter().any(|op| op == number || op.eq_ignore_ascii_case(name));
     let unsent = ops.into_iter().filter(|op| !is_sent(op));
     unsent
-        .map(|(_, name)| format!("{ATTACKS}: no attack sends `{}`: add its most expensive use", name.to_lowercase()))
+        .map(|(name, _)| format!("{ATTACKS}: no attack sends `{}`: add its most expensive use", name.to_lowercase()))
         .collect()
 }
 

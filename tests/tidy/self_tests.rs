@@ -2,7 +2,7 @@
 
 use crate::source::{Source, blanked};
 use crate::{
-    cycles, decisions_in_actors, guarantees, impurities, links, ports, requests_without_attack, wrong_imports,
+    cycles, decisions_in_actors, guarantees, impurities, layers, links, ports, requests_without_attack, wrong_imports,
 };
 
 fn failures(rule: fn(&Source) -> Vec<String>, path: &str, text: &str) -> Vec<String> {
@@ -56,26 +56,25 @@ fn a_cycle_of_imports_is_named_file_by_file() {
 }
 
 #[test]
-fn a_cycle_between_sibling_folders_is_found_even_through_re_exports() {
-    let found = |in_requests: &str| {
-        crate::folder_cycles(&[
-            Source::new("chat/src/lib.rs", "pub use reads::answers::{Answer, LoggedIn};\npub use types::Name;"),
-            Source::new("chat/src/reads/history.rs", "use crate::requests::rooms::room;"),
-            Source::new("chat/src/requests/find.rs", in_requests),
-        ])
-    };
-    for import in ["use crate::reads::batch;", "use crate::{LoggedIn, Name};", "use super::super::reads::batch;"] {
-        let failures = found(import);
-        assert_eq!(failures.len(), 1, "{import}: {failures:?}");
-        assert!(failures[0].starts_with("chat/src: reads -> requests -> reads: "), "{failures:?}");
+fn a_layer_that_knows_a_higher_one_is_found() {
+    let count = |path, text| failures(layers::wrong_imports, path, text).len();
+    for text in ["use crate::requests::find;", "use crate::{core::rule, Name};", "use super::super::dispatch::apply;"] {
+        assert_eq!(count("chat/src/pager/calls.rs", text), 1, "{text}");
     }
-    assert!(found("use super::reads;\nuse crate::Name;\n#[cfg(test)]\nuse crate::Answer;").is_empty());
+    assert_eq!(count("chat/src/pager/calls.rs", "use super::callers;\nuse crate::{core::rule, types::Name};"), 0);
+    assert_eq!(count("chat/src/novel.rs", ""), 1);
+
+    let wrong_calls = |caller| {
+        let defining = Source::new("chat/src/pager/a.rs", "\nimpl ApplyContext<'_> {\n    pub fn tell(&self) {}\n}");
+        layers::wrong_calls(&[defining, Source::new(caller, "entry.tell(room)")]).len()
+    };
+    assert_eq!(["chat/src/core/a.rs", "chat/src/requests/a.rs"].map(wrong_calls), [1, 0]);
 }
 
 #[test]
 fn io_in_pure_code_is_found() {
     assert_eq!(failures(impurities, "crates/consensus/src/quorum/node.rs", "let now = Instant::now();").len(), 1);
-    assert_eq!(failures(impurities, "chat/src/rules.rs", "use std::fs;").len(), 1);
+    assert_eq!(failures(impurities, "chat/src/dispatch/apply.rs", "use std::fs;").len(), 1);
     assert!(failures(impurities, "crates/storage/src/db.rs", "use std::fs;").is_empty());
 }
 
@@ -169,9 +168,11 @@ fn a_message_that_names_a_missing_document_is_found() {
 
 #[test]
 fn a_request_without_an_attack_is_named() {
-    let ops = "\nops! {\n    \"0\" LIST: a,\n    \"5\" SEND: a,\n    \"8\" ERASE: a,\n    \"help\" HELP: a,\n}";
+    let ops = [("LIST", "0"), ("SEND", "5"), ("ERASE", "8"), ("HELP", "help")]
+        .map(|(name, number)| format!("pub const {name}: &str = \"{number}\";\n"))
+        .concat();
     let attack = "// \"erase|1\"\nonce(\"0|x\\nhelp\"); pipelined(\"send|erase|8\");";
-    let files = [("chat/src/requests/mod.rs", ops), ("crates/lab/src/measure/siege/attacks/a.rs", attack)];
+    let files = [("chat/src/grammar/numbers.rs", ops.as_str()), ("crates/lab/src/measure/siege/attacks/a.rs", attack)];
     let found = requests_without_attack(&files.map(|(path, text)| Source::new(path, text)));
     assert!(matches!(&found[..], [one] if one.contains("`erase`")), "{found:?}");
 }
@@ -199,5 +200,5 @@ fn an_old_feature_is_reported_outside_of_rules_and_storage() {
     assert_eq!(count(session, "allows(Feature::RoomOrigins) && allows(chat::Feature::ShownPushes)"), 2);
     assert_eq!(count(session, "use chat::Feature::*;"), 1);
     assert_eq!(count(session, "Feature::ALL // Feature::Paging"), 0);
-    assert_eq!(count("chat/src/rules/import.rs", "has_feature(Feature::Import)"), 0);
+    assert_eq!(count("chat/src/requests/import.rs", "has_feature(Feature::Import)"), 0);
 }

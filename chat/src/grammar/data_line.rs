@@ -6,10 +6,9 @@ use std::fmt::{self, Formatter, Write};
 use bytes::{Bytes, BytesMut};
 
 use super::field::{As, Fields, Plain, lines};
+use super::{Millis, PageFields, Role};
 use crate::limits::MESSAGE_LINE_OVERHEAD_BYTES;
-use crate::{
-    IntegrationId, KeyPurpose, Level, LinkId, LinkKind, Message, MessageId, Millis, PageFields, Reading, Role,
-};
+use crate::types::{IntegrationId, KeyPurpose, Level, LinkId, LinkKind, Message, MessageId, Reading};
 
 /// A line of a reply before its final line. `Display` prints it without the LF.
 #[expect(missing_docs, reason = "the protocol page describes the fields")]

@@ -4,11 +4,12 @@ use std::borrow::Cow;
 use std::fmt::{self, Formatter};
 
 use super::control::write_escaped;
-use super::number;
+use super::{ByeCode, Code, Millis, NoteCode, number};
 use crate::limits::HUMAN_TEXT_BYTES_MAX;
-use crate::{
-    ByeCode, Code, File, IntegrationId, IntegrationKey, KeyPurpose, Level, LinkId, LinkKind, LinkState, LinkToken,
-    MessageId, Millis, NoteCode, Reading, TicketText, TriggerResult,
+use crate::types::pager::TriggerResult;
+use crate::types::{
+    File, IntegrationId, IntegrationKey, KeyPurpose, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId, Reading,
+    TicketText,
 };
 
 /// Splits `line` at its first `|`. Returns `None` if it has none.
@@ -311,6 +312,11 @@ macro_rules! lines {
 }
 
 pub(super) use lines;
+
+/// Returns the field, or `None` if it is empty. An empty field counts as an omitted argument.
+pub(crate) fn given(field: &str) -> Option<&str> {
+    if field.is_empty() { None } else { Some(field) }
+}
 
 #[cfg(test)]
 mod tests {

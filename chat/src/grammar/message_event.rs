@@ -3,7 +3,7 @@
 use std::fmt::{self, Formatter};
 
 use super::field::{As, Fields, Plain};
-use crate::{EventKind, MessageId};
+use crate::types::{EventKind, MessageId};
 
 /// What an `event` line says about a message. `Display` prints the line's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub enum EventDetail<'a> {
     Severity { word: &'a str, rank: u64 },
 }
 
-/// A [`PageResult`](crate::PageResult) as the last two fields of a line.
+/// A [`PageResult`](crate::pager::PageResult) as the last two fields of a line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PageFields<'a> {
     /// `accepted`, `failed`, `unreachable`, or a word of a later release.

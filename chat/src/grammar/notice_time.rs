@@ -1,6 +1,6 @@
 //! Times in the messages of `@pager`. They are stored in UTC and in one form, so that each client can show them in its reader's zone.
 
-use crate::Millis;
+use super::Millis;
 
 const SUFFIX: &str = " UTC";
 const MINUTE_BYTES: usize = "2027-01-04 09:00".len();

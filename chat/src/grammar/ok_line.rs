@@ -1,9 +1,10 @@
 //! Prints and parses the results of all successful requests.
 
 use super::field::lines;
-use crate::{
-    Code, File, IntegrationId, IntegrationKey, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId, Millis,
-    PageFields, Reply, TicketText, TriggerResult,
+use super::{Code, Millis, PageFields, Reply};
+use crate::types::pager::TriggerResult;
+use crate::types::{
+    File, IntegrationId, IntegrationKey, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId, TicketText,
 };
 
 /// The content of an `ok` line. `Display` prints the text after `ok|`.

@@ -2,8 +2,9 @@
 
 use std::borrow::Cow;
 
+use super::ErrCode;
+use crate::types::BadName;
 use crate::types::name::trim_forbidden_suffix;
-use crate::{BadName, ErrCode};
 
 /// Why a request was refused; nothing was changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

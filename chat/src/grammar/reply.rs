@@ -10,8 +10,9 @@ use bytes::BytesMut;
 
 use super::code::tokens;
 use super::control::write_escaped;
+use super::{Code, ErrCode, OkLine, Refusal, RetryCode};
 use crate::limits::HUMAN_TEXT_BYTES_MAX;
-use crate::{Code, ErrCode, Key, OkLine, Refusal, RetryCode};
+use crate::types::Key;
 
 /// The `ok`, `retry` or `err` line that ends the reply to a request, without the request's idempotency key.
 #[derive(Clone, Debug, PartialEq, Eq)]

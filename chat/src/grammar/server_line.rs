@@ -9,8 +9,9 @@ use std::fmt::Write;
 use bytes::{Bytes, BytesMut};
 
 use super::field::lines;
+use super::{ByeCode, Code, Millis, NoteCode, Reply};
 use crate::limits::MESSAGE_LINE_OVERHEAD_BYTES;
-use crate::{ByeCode, Code, ConversationEvent, Message, MessageId, Millis, NoteCode, Reply};
+use crate::types::{ConversationEvent, Message, MessageId};
 
 /// The version of the protocol that `hello` names.
 pub(crate) const PROTOCOL_VERSION: u64 = 1;

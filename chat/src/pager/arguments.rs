@@ -3,7 +3,9 @@
 use std::fmt;
 use std::ops::Range;
 
-use crate::{Dedup, IncidentPosition, Mentions, MessageId, MessageIds, Millis, Name, Shifts, Text, TimeSpan};
+use crate::grammar::Millis;
+use crate::types::pager::{Dedup, IncidentPosition, Shifts, TimeSpan};
+use crate::types::{Mentions, MessageId, MessageIds, Name, Text};
 
 /// An on-call setting of a room, with its new value.
 #[derive(Clone, Debug, PartialEq, Eq)]

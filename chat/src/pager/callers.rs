@@ -3,45 +3,16 @@
 use super::incidents::events::register_room;
 use super::schedule::room_schedule::{Schedule, schedule_for_list};
 use super::schedule::rotations::{check_set, notify_of_change};
-use crate::grammar::code::tokens;
-use crate::requests::rooms::membership;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{AccountId, Encoding, ErrCode, Name, Outcome, Principal, Room, Row, Storage};
+use crate::core::callers::{Callers, takes_callers};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::membership;
+use crate::core::outcome::Outcome;
+use crate::grammar::ErrCode;
+use crate::storage::Storage;
+use crate::types::{AccountId, Name, Principal, Room};
 
 /// One query looks at this many rooms for one that takes callers.
 const EXAMINED_ROOMS_MAX: usize = 128;
-
-tokens! {
-    /// Who may page a room, and ask who is on call there.
-    #[derive(Default)]
-    Callers {
-        /// Only its members, and the programs that have its keys.
-        #[default]
-        Members = "members",
-        /// Every person.
-        Anyone = "anyone",
-    }
-}
-
-impl Row for Callers {
-    const TABLE: &'static str = "callers";
-    type Owner = AccountId;
-    type Key = ();
-}
-
-impl Encoding for Callers {
-    fn encode(&self, out: &mut String) {
-        (*self == Self::Anyone).encode(out);
-    }
-
-    fn decode(rest: &mut &str) -> Option<Self> {
-        Some(if bool::decode(rest)? { Self::Anyone } else { Self::Members })
-    }
-}
-
-pub(crate) fn takes_callers<S: Storage>(storage: &S, room: AccountId) -> Result<bool, S::Error> {
-    Ok(storage.row(room, &())? == Some(Callers::Anyone))
-}
 
 pub(super) fn set<S: Storage>(
     storage: &mut S,

@@ -2,17 +2,20 @@
 //! before that if nobody does in time.
 
 use super::arguments::AlertText;
-use super::callers::takes_callers;
-use super::incidents::lifecycle::{self, Origin};
+use super::incidents::lifecycle;
+use super::incidents::lifecycle::Origin;
 use super::request::PagingRequest;
+use super::schedule::held::Holding;
+use crate::core::callers::takes_callers;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::membership;
+use crate::core::outcome::Outcome;
+use crate::grammar::{ErrCode, Millis};
 use crate::limits::{CALLS_PER_HOUR_MAX, INCIDENTS_DURING_HOLD_MAX, WAITING_CALLS_MAX};
-use crate::pager::schedule::held::Holding;
-use crate::requests::rooms::membership;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::storage::encoding::encode_fields;
-use crate::{
-    AccountId, ErrCode, Mentions, MessageId, Millis, Outcome, Principal, Room, Row, Storage, Text, TriggerResult,
-};
+use crate::storage::{Row, Storage};
+use crate::types::pager::TriggerResult;
+use crate::types::{AccountId, Mentions, MessageId, Principal, Room, Text};
 
 const HOUR_MILLIS: u64 = 60 * 60 * 1_000;
 

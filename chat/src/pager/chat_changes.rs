@@ -4,10 +4,11 @@ use super::departures;
 use super::incidents::events::register_room;
 use super::incidents::retention;
 use super::notices::Loss;
-use crate::rules::context::ApplyContext;
-use crate::{AccountId, Contact, ContactState, Delivery, MessageId, Name, Room, RoomMember, ServiceId, Storage};
+use crate::core::context::ApplyContext;
+use crate::storage::{Delivery, Storage};
+use crate::types::pager::{Contact, ContactState, ServiceId};
+use crate::types::{AccountId, MessageId, Name, Room, RoomMember};
 
-pub(crate) use super::callers::takes_callers;
 pub(crate) use super::schedule::questions::record as after_on_call_mention;
 
 pub fn after_join<S: Storage>(

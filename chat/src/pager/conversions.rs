@@ -1,10 +1,14 @@
 //! Derives what today's rules need from what earlier formats have stored. They ask for it wherever they find no row.
 
+use super::arguments::IncidentSelector;
+use super::incidents::coverage::{Coverage, Firing, FlapSnooze, Observation, Rating};
 use super::incidents::records;
-use crate::{
-    AccountId, AlertId, Arrival, Coverage, Feature, Firing, FlapSnooze, Incident, IncidentSelector, KeyHistory,
-    MessageId, Millis, Observation, Original, Principal, Rating, Severity, Statement, Storage, Urgency,
-};
+use super::intake::outages::{KeyHistory, Original, Statement};
+use crate::features::Feature;
+use crate::grammar::Millis;
+use crate::storage::Storage;
+use crate::types::pager::{AlertId, Arrival, Incident, Severity, Urgency};
+use crate::types::{AccountId, MessageId, Principal};
 
 pub(crate) fn key_history<S: Storage>(storage: &S, room: AccountId, key: AlertId) -> Result<KeyHistory, S::Error> {
     let Some(known) = storage.alert_arrivals(room, key)? else { return Ok(KeyHistory::default()) };

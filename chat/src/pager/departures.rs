@@ -4,9 +4,12 @@
 //! earlier snoozes, and the leader ends their acknowledgements with one entry for each room.
 
 use super::schedule::holds;
-use crate::rules::context::ApplyContext;
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Feature, Incident, RoomMember, Row, Storage};
+use crate::storage::{Row, Storage};
+use crate::types::pager::Incident;
+use crate::types::{AccountId, RoomMember};
 
 /// The number of members whose departures a room remembers.
 const DEPARTURES_MAX: usize = 1_000;
@@ -47,7 +50,7 @@ pub(super) fn has_departed_since<S: Storage>(
     Ok(storage.row(room, &account)?.is_some_and(|Departed(at)| at > index))
 }
 
-/// Returns whether the leader must log [`crate::LeaderRecord::Withdraw`].
+/// Returns whether the leader must log [`crate::pager::LeaderRecord::Withdraw`].
 pub(super) fn is_withdrawal_due<S: Storage>(storage: &S, room: AccountId) -> Result<bool, S::Error> {
     has_departed_since(storage, room, room, 0)
 }

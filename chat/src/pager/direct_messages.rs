@@ -1,4 +1,4 @@
-//! Direct messages from `@pager`: the texts that rules queue for a person, and the reminders of [`later`].
+//! Direct messages from `@pager`: the texts that rules queue for a person, and the reminders of `later`.
 //!
 //! An entry stores at most one message, so a rule only records when the account's next message is due. The leader then writes
 //! `|tell|<account>`, which takes that message out of the state and sends it. The entry names nothing else, so no leader can send one
@@ -7,14 +7,16 @@
 //! Nobody could be told that one was refused, so a full mailbox takes them too. A suspended account loses them, as it does any other direct
 //! message.
 
-use crate::requests::later;
-use crate::requests::rooms::abandoned::account_exists;
-use crate::rules::context::ApplyContext;
+use crate::core::context::ApplyContext;
+use crate::core::effect::Effect;
+use crate::core::membership::account_exists;
+use crate::core::outcome::Outcome;
+use crate::core::saved;
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::storage::encoding::encode_fields;
-use crate::{
-    AccountId, ActivityRecord, Effect, Encoding, Feature, Message, MessageId, Millis, Outcome, Principal, Row, Storage,
-    Text,
-};
+use crate::storage::{ActivityRecord, Encoding, Row, Storage};
+use crate::types::{AccountId, Message, MessageId, Principal, Text};
 
 /// The most texts that wait for one account. Further ones are dropped.
 const QUEUED_MAX: usize = 100;
@@ -82,7 +84,7 @@ impl ApplyContext<'_> {
         account: AccountId,
     ) -> Result<(), S::Error> {
         let has_queue = storage.row::<Queue>(account, &())?.is_some();
-        let due = if has_queue { Some(Millis(0)) } else { later::next_reminder(storage, account)? };
+        let due = if has_queue { Some(Millis(0)) } else { saved::next_reminder(storage, account)? };
         self.effects.extend(due.map(|due| Effect::PagerMessageDue { at: MessageId(self.index), account, due }));
         storage.set_activity_record(account, ActivityRecord::PagerMessageDue, due.map(|due| due.0))
     }

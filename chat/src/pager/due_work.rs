@@ -5,16 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::departures;
 use super::incidents::cards::Card;
 use super::incidents::pauses;
+use super::incidents::pauses::BundlingPause;
 use super::intake::job_heartbeats;
-use super::phones::due_notices::{self, DueNotice};
+use super::phones::due_notices;
+use super::phones::due_notices::DueNotice;
 use super::schedule::held::Holding;
 use super::schedule::room_schedule::{Schedule, add_names, everyone, schedule};
 use super::schedule::rosters::is_available;
-use super::schedule::targets::untold_skips;
-use crate::{
-    AccountId, BundlingPause, Duty, Feature, HoldReason, Incident, JobHeartbeat, MessageId, Millis, Name, Roster, Skip,
-    Storage, Text, Timer, Urgency,
-};
+use super::schedule::targets::{Skip, untold_skips};
+use crate::features::Feature;
+use crate::grammar::Millis;
+use crate::storage::Storage;
+use crate::types::pager::{Duty, HoldReason, Incident, JobHeartbeat, Roster, Timer, Urgency};
+use crate::types::{AccountId, MessageId, Name, Text};
 
 /// The timers of a room that are due, and what the leader needs to act on them.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -55,21 +55,22 @@ use std::fmt::{self, Write};
 use super::fields::{OrEmpty, optional, read_account};
 use super::health::cluster_reports::ClusterReport;
 use super::health::listed_rooms;
-use super::incidents::steps::{self, PageReport, incident_at};
-use super::incidents::{pauses, snoozes, tracking};
+use super::incidents::steps::{PageReport, incident_at};
+use super::incidents::{pauses, snoozes, steps, tracking};
 use super::intake::job_heartbeats;
 use super::phones::test_requests::DueTest;
-use super::schedule::handoffs::{self, Handoff};
-use super::schedule::{absence_notices, holds};
+use super::schedule::handoffs::Handoff;
+use super::schedule::{absence_notices, handoffs, holds};
 use super::{departures, frozen, recovery};
-use crate::grammar::number;
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::outcome::Outcome;
+use crate::features::Feature;
+use crate::grammar::{Millis, number, split_field};
 use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, STEPS_PER_ENTRY_MAX};
-use crate::rules::context::{ApplyContext, OrRefused};
+use crate::storage::Storage;
 use crate::storage::rows::CLUSTER;
-use crate::{
-    AccountId, Feature, Hold, HoldReason, IncidentEvent, JobName, MessageId, Millis, Outcome, PageResult, Room,
-    RoomPaging, Step, Storage, Urgency, split_field,
-};
+use crate::types::pager::{Hold, HoldReason, IncidentEvent, JobName, PageResult, RoomPaging, Step, Urgency};
+use crate::types::{AccountId, MessageId, Room};
 
 const LISTED: &str = "listed";
 const ONLINE: &str = "online";
@@ -116,7 +117,7 @@ pub enum LeaderRecord {
     Told(MessageId),
     /// The maintenance that was planned for this time begins.
     Planned(Millis),
-    /// The room has this hold now, or none. The number is the [`crate::Duty::hold_version`] that the leader has read.
+    /// The room has this hold now, or none. The number is the [`crate::pager::Duty::hold_version`] that the leader has read.
     Hold(u64, Option<Hold>),
     /// The cluster was recovered from older data. This concerns all rooms.
     Recovered,
@@ -136,7 +137,7 @@ impl LeaderEntry {
     /// The entry that `plainsong recover` appends.
     pub const RECOVERED: Self = Self { room: CLUSTER, record: LeaderRecord::Recovered };
 
-    /// The entry that answers [`crate::Due::Backlog`].
+    /// The entry that answers [`crate::pager::Due::Backlog`].
     pub const BACKLOG: Self = Self { room: CLUSTER, record: LeaderRecord::Backlog };
 
     /// The ops of the entries that store a message.

@@ -29,8 +29,8 @@
 //! acknowledgement stops that for a while. An alert that *flaps* has one incident after another, so a record outlives each and passes its
 //! escalation and its snooze on.
 //!
-//! [`schedule`] says whom a step pages: the rotation, changed by overrides and absences, and its targets. During a *hold*, which is maintenance or the time
-//! outside the paging hours, steps stay due and page nobody.
+//! [`schedule`] says whom a step pages: the rotation, changed by overrides and absences, and its targets. During a *hold*, which is
+//! maintenance or the time outside the paging hours, steps stay due and page nobody.
 //!
 //! [`phones`] has each person's contacts, and what a page says. A *tap* on the page comes back through ntfy or Pushover, and acknowledges
 //! only what that page has shown.
@@ -41,7 +41,7 @@
 //!
 //! [`health`] reads whether a room can page, and [`notices`] tell the room when that changes. [`direct_messages`] reach one person.
 //!
-//! Each folder has the types, rules and queries of its subject. [`request`] and [`leader_entries`] dispatch to them, and [`queries`]
+//! Each folder has the rules and queries of its subject. [`request`] and [`leader_entries`] dispatch to them, and [`queries`]
 //! collects what answers a read.
 //!
 //! # The rules store deadlines, and the leader acts
@@ -54,9 +54,10 @@
 //!
 //! # The rest of the chat
 //!
-//! Other rules reach the pager only through the functions of [`chat_changes`], for example when a member leaves.
+//! The pager builds on the core, and on its stored types, which are in the bottom layer. **It must not know a request as it is typed, or
+//! any command.** The chat's requests tell it through [`chat_changes`], for example when a member leaves.
 
-mod alone;
+pub(crate) mod alone;
 mod arguments;
 mod callers;
 mod calls;
@@ -67,61 +68,45 @@ pub(crate) mod direct_messages;
 mod due_work;
 mod fields;
 mod frozen;
-mod health;
-mod incidents;
-mod intake;
+pub(crate) mod health;
+pub(crate) mod incidents;
+pub(crate) mod intake;
 mod leader_entries;
 mod notices;
-mod phones;
+pub(crate) mod phones;
 pub(crate) mod queries;
 mod recovery;
 mod request;
-mod schedule;
-mod storage;
+pub(crate) mod schedule;
 #[cfg(test)]
 mod tests;
-mod values;
 
-pub use alone::draft::{DraftChange, DraftEntry, DraftScope, Drafted, LonePage};
-pub use alone::entries::{Gap, KeptAlert, KeptEntry};
+pub use crate::storage::pager::*;
+pub use crate::types::pager::*;
 pub use alone::names::FIRST_DRAFT_INDEX;
 pub use arguments::{
     AlertText, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, NamedTargets, PagingSetting,
     Period, ShiftsRequest, Until,
 };
-pub use callers::{CallableRoom, CallableSearch, Callers};
+pub use callers::{CallableRoom, CallableSearch};
 pub use due_work::DueWork;
-pub use frozen::arrivals::{AlertArrivals, HookHistory, ResolveCopy};
 pub use health::cluster_reports::{ClusterCondition, ClusterReport, ReportedIncident, ReportedState};
 pub use health::held_rooms::HeldRooms;
 pub use health::problems::PagingProblem;
 pub use health::readiness::{PagedPerson, PagedPhone, RoomReadiness, Team};
-pub use health::removal_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
 pub use incidents::answers::IncidentAnswer;
 pub use incidents::coverage::{Addition, Coverage, ECHO_WAIT_MILLIS, Firing, FlapSnooze, Observation, Rating};
-pub use incidents::history::{
-    AlertId, AlertTracking, Flapping, IncidentArchive, IncidentPosition, IncidentRecord, PagingCondition,
-    PendingNotice, SeenNotifications, Snooze,
-};
-pub use incidents::incident::{Incident, IncidentEvent, JobHeartbeat, Step, Timer, TriggerResult};
 pub use incidents::look_back::LookBackAnswer;
 pub use incidents::pauses::{BundlingPause, SHORT_PAUSE_MILLIS};
 pub use incidents::steps::PageReport;
-pub use intake::alert::{Alert, AlertIdentity, AlertLink, AlertList, contains_words, shorten};
-pub use intake::arrival::Arrival;
 pub use intake::monitors::MonitorRequest;
 pub use intake::outages::{Decision, KeyHistory, Latest, Notification, Novelty, Original, Says, SenderKind, Statement};
-pub use intake::severity::{Severity, Urgency};
 pub use leader_entries::{LeaderEntry, LeaderRecord};
 pub use phones::confirmation::ConfirmedPage;
-pub use phones::contact::{Contact, ContactMethod, ContactState, Contacts, PhoneKey, PhoneLedger, ServiceId};
 pub use phones::contact_request::{ContactAction, ContactChange, ContactRequest};
 pub use phones::due_notices::DueNotice;
 pub use phones::entries::PhoneEntry;
-pub use phones::ntfy_servers::{NtfyServer, NtfyServers};
-pub use phones::page_result::{Degraded, PageResult, ServiceFailure};
-pub use phones::page_summary::{PageLine, PageSummary, WaitingIncidents};
-pub use phones::phone_page::{PageRecord, PhonePage, RingingPage};
+pub use phones::page_summary::{LonePage, PageLine, PageSummary, WaitingIncidents};
 pub use phones::queries::{OwnContacts, RingingStatus};
 pub use phones::test_requests::{DueTest, TESTED_DAYS, TestRequest};
 pub use phones::unreached::{Unreached, UnreachedIncident};
@@ -129,34 +114,9 @@ pub use queries::{Due, OnCallDetails};
 pub use recovery::last_recovery;
 pub use request::PagingRequest;
 pub use schedule::absences::ScheduleChange;
-pub use schedule::duty::{Announced, Duty, Hold, HoldReason, Maintenance, PersonalNotice};
 pub use schedule::entries::{EntryOrigin, ScheduleEntries};
 pub use schedule::handoffs::{Handoff, PagingWay, ScheduleNews};
 pub use schedule::held::HoursFor;
 pub use schedule::holds::{HoldChange, HoldRequest};
-pub use schedule::hours::{PagingHours, WeeklyPeriod};
-pub use schedule::ops::ScheduleRequest;
 pub use schedule::room_schedule::Schedule;
-pub use schedule::settings::{
-    Absence, DutyEvent, DutyEventKind, DutyRecord, FeedKey, Override, RoomPaging, Roster, Shifts,
-};
 pub use schedule::targets::{Skip, SkipCause, Target, TargetKind, Targets};
-pub use schedule::weekdays::Weekdays;
-pub use storage::alerts::AlertStorage;
-pub use storage::contacts::ContactStorage;
-pub use storage::incident_archives::IncidentArchiveStorage;
-pub use storage::paging::{PagingStorage, TimerSummary};
-pub use storage::paging_records::PagingRecordStorage;
-pub use storage::schedules::ScheduleStorage;
-pub use values::{Dedup, JobName, LocalStart, TimeSpan};
-
-pub(crate) use phones::queries::current as current_contacts;
-
-/// The pager's requests, for the table of ops.
-pub(crate) mod ops {
-    pub(crate) use super::incidents::ops::*;
-    pub(crate) use super::intake::monitors::{MONITOR, MonitorDetails};
-    pub(crate) use super::intake::ops::*;
-    pub(crate) use super::phones::contact_request::CONTACT;
-    pub(crate) use super::schedule::ops::*;
-}

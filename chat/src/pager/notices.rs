@@ -4,12 +4,13 @@
 //! the entry that posts the room's lines as a message from `@pager`. Every client shows that, also to members who come back later.
 
 use super::schedule::target_setting::is_target;
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::limits::{MENTIONS_MAX, MONITORS_MAX, NOTICE_LINES_MAX};
-use crate::rules::context::ApplyContext;
-use crate::{
-    Account, AccountId, Duty, Fact, Feature, MessageId, Millis, Name, PagingCondition, PendingNotice, PersonalNotice,
-    Principal, Room, RoomMember, Storage, Subscribed, Text,
-};
+use crate::storage::{Account, Storage, Subscribed};
+use crate::types::pager::{Duty, PagingCondition, PendingNotice, PersonalNotice};
+use crate::types::{AccountId, Fact, MessageId, Name, Principal, Room, RoomMember, Text};
 
 /// A program that logs in by password may take a ticket and drop it on every run, so [`Loss::Ticket`] is reported only this often.
 const TICKET_NOTICE_MILLIS: u64 = 24 * 60 * 60 * 1_000;
@@ -92,7 +93,7 @@ pub(super) fn register_monitor<S: Storage>(
 
 impl ApplyContext<'_> {
     /// Queues a line for the room's next notice.
-    pub(super) fn tell_room<S: Storage>(
+    pub(crate) fn tell_room<S: Storage>(
         &mut self,
         storage: &mut S,
         room: AccountId,

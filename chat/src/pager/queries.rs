@@ -2,21 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use super::callers::takes_callers;
+use super::arguments::DraftRotation;
 use super::due_work::{DueWork, due_work};
 use super::incidents::events::named_member;
 use super::schedule::absence_notices::has_backlog;
 use super::schedule::room_schedule::{Schedule, schedule, schedule_with};
-use crate::requests::integrations::access::{PAGING, room_for};
-use crate::requests::rooms::membership::room_and_membership;
-use crate::rules::context::OrRefused;
+use crate::core::callers::takes_callers;
+use crate::core::context::OrRefused;
+use crate::core::membership::room_and_membership;
+use crate::core::programs::{PAGING, room_for};
+use crate::grammar::Millis;
 use crate::storage::rows::CLUSTER;
-use crate::{AccountId, DraftRotation, JobHeartbeat, KeyPurpose, Millis, Name, Storage, Subscribed};
+use crate::storage::{Storage, Subscribed};
+use crate::types::pager::JobHeartbeat;
+use crate::types::{AccountId, KeyPurpose, Name};
 
 pub(crate) use super::callers::{callable, next_callable};
 pub(crate) use super::health::cluster_reports::read_state as reported_state;
 pub(crate) use super::health::readiness::read_all as readiness;
-pub(crate) use super::health::removal_impact::search as impact;
 pub(crate) use super::incidents::cards::lines as card_lines;
 pub(crate) use super::incidents::listing::{ids as incident_ids, lines as incident_lines};
 pub(crate) use super::incidents::look_back::answer as look_back;

@@ -1,11 +1,17 @@
 //! Ends maintenance, acknowledgements and snoozes after `plainsong recover`, because the entries that ended them may be among the lost ones.
 
+use super::incidents::coverage::FlapSnooze;
 use super::incidents::tracking;
 use super::schedule::holds;
-use crate::rules::context::ApplyContext;
+use crate::core::context::ApplyContext;
+use crate::core::effect::Effect;
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::storage::encoding::encode_fields;
 use crate::storage::rows::CLUSTER;
-use crate::{AccountId, Effect, Feature, FlapSnooze, Incident, MessageId, Millis, Row, Storage};
+use crate::storage::{Row, Storage};
+use crate::types::pager::Incident;
+use crate::types::{AccountId, MessageId};
 
 /// The entry of the last recovery.
 struct Recovery {

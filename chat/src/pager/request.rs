@@ -13,26 +13,30 @@ use std::fmt::{self, Write};
 
 use super::arguments::{AlertText, IncidentSelector, JobAction, NamedTargets, PagingSetting, Period, Until};
 use super::fields::{NO_INCIDENT, OrEmpty, TOO_SHORT, optional, read_room};
-use super::frozen::arrival_order::{self, Timing};
+use super::frozen::arrival_order;
+use super::frozen::arrival_order::Timing;
 use super::incidents::lifecycle;
 use super::intake::monitors::MonitorDetails;
 use super::intake::{job_heartbeats, notifications};
 use super::schedule::{rotations, target_setting};
 use super::{callers, calls};
-use crate::grammar::number;
+use crate::core::callers::Callers;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::features::Feature;
+use crate::grammar::field::given;
+use crate::grammar::numbers::{ACKNOWLEDGE, ESCALATE, HEARTBEAT, OVERRIDE, RESOLVE, SET, TRIGGER};
+use crate::grammar::{ErrCode, Millis, OkLine, Refusal, number, split_field};
 use crate::limits::{
     CALLS_PER_HOUR_MAX, INCIDENT_IDS_MAX, INCIDENTS_MAX, JOB_HEARTBEATS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX,
     OVERRIDES_MAX, ROTATION_NAMES_MAX, TARGETED_BY_MAX, TARGETS_MAX, WAITING_CALLS_MAX,
 };
-use crate::requests::arguments::given;
-use crate::requests::numbers::{ACKNOWLEDGE, ESCALATE, HEARTBEAT, OVERRIDE, RESOLVE, SET, TRIGGER};
-use crate::rules::command::parse_ids;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    Callers, Change, Dedup, ErrCode, Feature, JobName, Mentions, MessageId, Millis, Name, OkLine, Outcome, Principal,
-    Quota, Refusal, Request, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
-};
+use crate::storage::Storage;
+use crate::types::message::parse_ids;
+use crate::types::pager::{Dedup, JobName, RoomPaging, Shifts, TimeSpan};
+use crate::types::{Mentions, MessageId, Name, Principal, Text};
 
 /// A request that changes the on-call state of a room.
 #[expect(missing_docs, reason = "the fields are those of the request")]
@@ -151,12 +155,6 @@ impl PagingRequest {
             Self::Resolve(which) => lifecycle::resolve(storage, entry, me, which),
             Self::Heartbeat { room, name, action } => job_heartbeats::apply(storage, entry, me, room, name, action),
         }
-    }
-}
-
-impl From<PagingRequest> for Request {
-    fn from(request: PagingRequest) -> Self {
-        Self::Change(Change::Paging(Box::new(request)))
     }
 }
 

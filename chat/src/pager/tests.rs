@@ -32,11 +32,15 @@ mod three_rules;
 mod urgency;
 mod waiting;
 
-use crate::{Due, DueWork, Read, reads};
+use super::{Due, DueWork};
+use crate::Read;
+use crate::dispatch::reads;
+use crate::dispatch::tests::{World, time_of, two};
+use crate::limits::{INCIDENT_STEPS_MAX, INCIDENTS_MAX, OVERRIDES_MAX};
+
 use proptest::prelude::*;
 
-use crate::limits::{INCIDENT_STEPS_MAX, INCIDENTS_MAX, OVERRIDES_MAX};
-use crate::rules::tests::{World, time_of, two};
+use crate::pager::*;
 use crate::*;
 
 const ROOM: AccountId = AccountId(3);
@@ -58,7 +62,7 @@ fn rotation() -> World {
     world.say("cy#5|14|#ops");
     world.request("ann", "set|#ops|rotation|ann,bob,cy");
     // This drops the notice of the rotation.
-    let Ok(()) = world.state.set_paging_condition(ROOM, &crate::PagingCondition::default());
+    let Ok(()) = world.state.set_paging_condition(ROOM, &super::PagingCondition::default());
     world
 }
 
@@ -285,7 +289,7 @@ fn the_oldest_thousand_incidents_of_all_rooms_are_listed() {
         ids.push(MessageId(world.index));
     }
     assert_eq!(
-        world.read(reads::SelectIncidents { account: AccountId(1), scope: crate::IncidentScope::All }),
+        world.read(reads::SelectIncidents { account: AccountId(1), scope: super::IncidentScope::All }),
         ids[..INCIDENTS_MAX]
     );
 }

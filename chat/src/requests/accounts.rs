@@ -2,14 +2,18 @@
 
 use super::arguments::{BadArguments, no_args};
 use super::company::links::{end_pass, unlink};
+use super::operator::AccountChange;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::membership::room;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::features::Feature;
+use crate::grammar::{ErrCode, split_field};
 use crate::pager::chat_changes;
-use crate::requests::rooms::membership::room;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    Account, AccountChange, AccountId, ActivityRecord, Effect, ErrCode, Feature, MessageId, Name, OPERATOR, Outcome,
-    Password, PasswordHash, Principal, Quota, Storage, split_field,
-};
+use crate::storage::{Account, ActivityRecord, OPERATOR, Storage};
+use crate::types::{AccountId, MessageId, Name, Password, PasswordHash, Principal};
 
 pub(super) const CREATE: Op = Op {
     name: "create",

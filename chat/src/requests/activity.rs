@@ -10,19 +10,20 @@ use std::fmt::{self, Write};
 
 use super::arguments::{BadArguments, id, id_list, page_by_id, pair, strip_option};
 use super::change::Change;
-use super::rooms::membership::room_and_membership;
 use super::rooms::messages::id_lists;
-use super::visible::{VisibleMessage, visible_message};
-use super::{Op, OpKind, ReplyShape, Request, numbers};
-use crate::grammar::number;
+use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::context::{ApplyContext, OrRefused, catch_refusal};
+use crate::core::effect::Effect;
+use crate::core::membership::room_and_membership;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::core::visible::{VisibleMessage, visible_message};
+use crate::grammar::{ErrCode, OkLine, Refusal, number, numbers, split_field};
 use crate::limits::{ACTIVITY_ITEMS_MAX, ITEM_RECORDS_KEPT, SEEN_IDS_MAX};
-use crate::rules::command::parse_ids;
-use crate::rules::context::{ApplyContext, OrRefused, catch_refusal};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, Effect, ErrCode, EventKind, HistoryPage, IdRange, ItemCause, ItemRecord, MessageId, MessageIds, Name,
-    OkLine, Outcome, Principal, Quota, ReadMark, Refusal, Storage, split_field,
-};
+use crate::storage::{HistoryPage, ItemCause, ItemRecord, Storage};
+use crate::types::message::parse_ids;
+use crate::types::{AccountId, EventKind, IdRange, MessageId, MessageIds, Name, Principal, ReadMark};
 
 /// About one in so many new records removes the account's oldest ones. It is prime, so that ids at regular intervals do not miss it.
 const TRIM_INTERVAL: u64 = 127;

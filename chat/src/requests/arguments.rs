@@ -4,12 +4,11 @@ use std::num::NonZeroU32;
 
 use super::{Op, Request};
 use crate::grammar::control::Quoted;
-use crate::grammar::number;
+use crate::grammar::field::given;
+use crate::grammar::{Millis, Refusal, comma_separated, number, split_field};
 use crate::limits::{HISTORY_MESSAGES_DEFAULT, MESSAGE_ID_MAX};
-use crate::{
-    BadName, HistoryPage, HistoryPosition, MessageId, Millis, Name, Pattern, Refusal, Text, comma_separated,
-    split_field,
-};
+use crate::storage::{HistoryPage, HistoryPosition};
+use crate::types::{BadName, MessageId, Name, Pattern, Text};
 
 /// Why the arguments of a request are refused.
 #[derive(Debug)]
@@ -78,11 +77,6 @@ pub(crate) fn pair<'a>(
 /// Returns `request` if it has no arguments, and refuses it otherwise. A trailing `|` is allowed: `3` and `3|` are the same.
 pub(crate) fn no_args(args: &str, request: Request) -> Result<Request, BadArguments> {
     if args.is_empty() { Ok(request) } else { Err(BadArguments::TooMany) }
-}
-
-/// Returns the field, or `None` if it is empty. An empty field counts as an omitted argument.
-pub(crate) fn given(field: &str) -> Option<&str> {
-    if field.is_empty() { None } else { Some(field) }
 }
 
 /// A function that normalizes the name of an account, of a room, or of either.

@@ -23,12 +23,15 @@ use super::tickets::devices::LabelChange;
 use super::tickets::lingering::LingeringSignOut;
 use super::tickets::push::PushChange;
 use super::unread_marks::UnreadRequest;
-use crate::rules::context::{ApplyContext, OrRefused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    ContactChange, ErrCode, Feature, HoldRequest, IncidentAnswer, MonitorRequest, Name, OkLine, Outcome, PagingRequest,
-    Principal, Quota, Refusal, RoomChange, ScheduleChange, Storage,
-};
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::features::Feature;
+use crate::grammar::{ErrCode, OkLine, Refusal};
+use crate::pager::{ContactChange, HoldRequest, IncidentAnswer, MonitorRequest, PagingRequest, ScheduleChange};
+use crate::storage::Storage;
+use crate::types::{Name, Principal, RoomChange};
 
 macro_rules! changes {
     ($($(#[$doc:meta])* $variant:ident($type:ty),)*) => {

@@ -3,13 +3,14 @@
 use std::num::NonZeroU32;
 
 use super::arguments::{after_name, count, pair, point, strip_option};
-use super::rooms::membership::room_and_membership;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::membership::room_and_membership;
+use crate::grammar::{DataLine, ErrCode, Millis};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    AccountId, DataLine, Effect, ErrCode, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, Storage, Text,
-};
+use crate::storage::Storage;
+use crate::types::{AccountId, EventKind, MessageId, Name, ReadMark, RoomMember, Text};
 
 pub(super) const CHATS: Op = Op {
     name: "chats",

@@ -2,19 +2,23 @@
 
 use std::fmt::{self, Write};
 
-use super::arguments::{BadArguments, given, required};
+use super::arguments::{BadArguments, required};
 use super::change::Change;
-use super::numbers::{BLOCK as BLOCKS, NOTIFY as NOTIFIES, UNBLOCK as UNBLOCKS};
 use super::rooms::groups::is_group;
-use super::rooms::membership::room_and_membership;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::membership::room_and_membership;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::features::Feature;
+use crate::grammar::field::given;
+use crate::grammar::numbers::{BLOCK as BLOCKS, NOTIFY as NOTIFIES, UNBLOCK as UNBLOCKS};
+use crate::grammar::{DataLine, ErrCode, OkLine, Refusal, split_field};
 use crate::limits::CHOICES_MAX;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, Choice, DataLine, Effect, ErrCode, EventKind, Feature, Level, MessageId, Name, OkLine, Outcome,
-    Principal, Quota, Refusal, Room, Storage, split_field,
-};
+use crate::storage::Storage;
+use crate::types::{AccountId, Choice, EventKind, Level, MessageId, Name, Principal, Room};
 
 pub(super) const NOTIFY: Op = Op {
     name: "notify",
@@ -121,11 +125,6 @@ fn default_for_entry<S: Storage>(storage: &S, chat: &Name, id: AccountId) -> Res
 
 fn level(choices: &[Choice]) -> Option<Level> {
     choices.iter().find_map(|choice| if let Choice::Level(level) = choice { Some(*level) } else { None })
-}
-
-/// Returns whether `account` has blocked `other`.
-pub(crate) fn has_blocked<S: Storage>(storage: &S, account: AccountId, other: AccountId) -> Result<bool, S::Error> {
-    Ok(storage.has_feature(Feature::Choices) && storage.choices_about(account, other)?.contains(&Choice::Blocked))
 }
 
 /// Removes the account's notification level for a room that it has left.

@@ -1,8 +1,9 @@
 //! `status`, `ping`, `help`, `quit` and `codes`: they concern the connection or the replica.
 
-use super::arguments::{given, no_args};
+use super::arguments::no_args;
 use super::{Op, OpKind, ReplyShape, Request};
-use crate::Text;
+use crate::grammar::field::given;
+use crate::types::Text;
 
 pub(super) const STATUS: Op = Op {
     name: "status",

@@ -4,10 +4,12 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::arguments::{BadArguments, point, required};
-use super::visible::Reach;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::visible::Reach;
+use crate::grammar::Refusal;
+use crate::storage::HistoryPosition;
 use crate::types::terms::{matches_as_prefix, terms};
-use crate::{AccountId, Facts, HistoryPosition, Message, MessageId, Name, Refusal, Room};
+use crate::types::{AccountId, Facts, Message, MessageId, Name, Room};
 
 pub(super) const FIND: Op = Op {
     name: "find",

@@ -4,10 +4,12 @@
 
 use std::num::NonZeroU32;
 
-use super::arguments::{BadArguments, count, given, point};
+use super::arguments::{BadArguments, count, point};
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::grammar::field::given;
 use crate::limits::{HISTORY_MESSAGES_DEFAULT, HISTORY_MESSAGES_MAX};
-use crate::{HistoryPage, HistoryPosition, MessageId, Name};
+use crate::storage::{HistoryPage, HistoryPosition};
+use crate::types::{MessageId, Name};
 
 pub(super) const HISTORY: Op = Op {
     name: "history",

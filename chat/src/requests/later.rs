@@ -7,21 +7,21 @@ use std::fmt::{self, Write};
 
 use super::arguments::{BadArguments, id};
 use super::change::Change;
-use super::visible::{VisibleMessage, visible_message};
-use super::{Op, OpKind, ReplyShape, Request, numbers};
-use crate::grammar::number;
+use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::core::saved::{Saved, SavedItem, chat_of, read_items};
+use crate::grammar::{ErrCode, Millis, OkLine, Refusal, number, numbers, split_field};
 use crate::limits::SAVED_MAX;
-use crate::rules::context::{ApplyContext, OrRefused, Refused, catch_refusal};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::storage::encoding::encode_fields;
-use crate::{
-    AccountId, Effect, ErrCode, EventKind, MessageId, MessageLink, Millis, Name, OkLine, Outcome, Principal, Quota,
-    Refusal, Row, Storage, Text, TimeSpan, Until, split_field,
-};
+use crate::pager::Until;
+use crate::storage::Storage;
+use crate::types::pager::TimeSpan;
+use crate::types::{AccountId, MessageId, Name, Principal};
 
 const DONE: &str = "done";
-/// What precedes the link in the text of a reminder.
-const REMINDER: &str = "Reminder: ";
+
 /// The most items whose messages one query looks up.
 const ITEMS_PER_READ: usize = 100;
 
@@ -55,38 +55,6 @@ fn due_time(typed: &str) -> Result<Until, BadArguments> {
     })
 }
 
-/// A message that an account has saved.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SavedItem {
-    /// The message's id.
-    pub id: MessageId,
-    /// When the account is to be reminded of it, unless that has happened.
-    pub due: Option<Millis>,
-    /// The index of the entry that has first saved it.
-    since: u64,
-}
-
-/// The items of an account, in the order in which it has first saved them.
-struct Saved(Vec<SavedItem>);
-
-encode_fields! { SavedItem { id, due, since } Saved { 0 } }
-
-impl Row for Saved {
-    const TABLE: &'static str = "saved";
-    type Owner = AccountId;
-    type Key = ();
-}
-
-fn read_items<S: Storage>(storage: &S, account: AccountId) -> Result<Vec<SavedItem>, S::Error> {
-    Ok(storage.row::<Saved>(account, &())?.map(|saved| saved.0).unwrap_or_default())
-}
-
-/// Returns the chat in which the account has a message, or `None` if it cannot read that.
-fn chat_of<S: Storage>(storage: &S, account: AccountId, id: MessageId) -> Result<Option<Name>, S::Error> {
-    let chat = |VisibleMessage { message, to, .. }| if to == account { message.from } else { message.to };
-    Ok(catch_refusal(visible_message(storage, account, id))?.ok().map(chat))
-}
-
 /// Saved items, each with its chat.
 type Located = Vec<(SavedItem, Name)>;
 
@@ -116,49 +84,6 @@ pub(crate) fn list_page<S: Storage>(
     let page = &rest[..rest.len().min(ITEMS_PER_READ)];
     let next = page.last().filter(|_| page.len() < rest.len()).map(|last| last.since);
     Ok((locate(storage, account, page)?, next))
-}
-
-/// Returns the time of the account's next reminder.
-pub(crate) fn next_reminder<S: Storage>(storage: &S, account: AccountId) -> Result<Option<Millis>, S::Error> {
-    Ok(read_items(storage, account)?.iter().filter_map(|item| item.due).min())
-}
-
-/// Returns the message that a reminder is about, given the text of a direct message from `@pager`.
-pub fn reminder_link(text: &str) -> Option<MessageLink> {
-    MessageLink::parse(text.strip_prefix(REMINDER)?)
-}
-
-impl ApplyContext<'_> {
-    /// Ends the earliest reminder that is due, and returns its text. Before that, it ends those whose messages the account cannot read.
-    pub(crate) fn take_reminder<S: Storage>(
-        &mut self,
-        storage: &mut S,
-        me: &Principal,
-    ) -> Result<Option<Text>, S::Error> {
-        let mut items = read_items(storage, me.id)?;
-        let mut due = Vec::from_iter(items.iter_mut().filter(|item| item.due.is_some_and(|due| due <= self.time)));
-        if due.is_empty() {
-            return Ok(None);
-        }
-        due.sort_by_key(|item| item.due);
-        let mut text = None;
-        for item in due {
-            item.due = None;
-            if let Some(chat) = chat_of(storage, me.id, item.id)? {
-                self.announce_item(me, format!("{}|{chat}|-", item.id));
-                text = Some(Text::from_stored(&format!("{REMINDER}{}", MessageLink { chat, id: item.id })));
-                break;
-            }
-        }
-        storage.set_row(me.id, &(), self.index, &Saved(items))?;
-        Ok(text)
-    }
-
-    /// The event is in the account's own chat, because a removed item may belong to none that it can see.
-    fn announce_item(&mut self, me: &Principal, value: String) {
-        let event = self.event(&me.name, EventKind::Later, &me.name, value);
-        self.effects.push(Effect::NotifyAccount { account: me.id, event });
-    }
 }
 
 /// A request to save a message, to change the time of its reminder, or to remove it.

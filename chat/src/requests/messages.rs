@@ -1,15 +1,19 @@
 //! The requests that send, deliver and remove messages: `send`, `reply`, `deliver`, `ack` and `erase`.
 
 use super::arguments::{BadArguments, count, id, id_and_text, pair, required};
-use super::choices::has_blocked;
-use super::{Op, OpKind, ReplyShape, Request, successors, versions};
+use super::{Op, OpKind, ReplyShape, Request, retention, successors};
+use crate::core::access::has_blocked;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::message_extras::MessageExtras;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::versions;
+use crate::features::Feature;
+use crate::grammar::{ErrCode, Refusal, split_field};
 use crate::limits::{DELIVER_MESSAGES_MAX, ERASE_IDS_MAX};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::retention;
-use crate::{
-    Account, AccountId, Effect, ErrCode, Feature, IdRange, Message, MessageExtras, MessageId, MessageIds, Name,
-    Outcome, PAGER, Principal, Quota, Refusal, Storage, Text, split_field,
-};
+use crate::storage::{Account, Storage};
+use crate::types::{AccountId, IdRange, Message, MessageId, MessageIds, Name, PAGER, Principal, Text};
 
 pub(super) const SEND: Op = Op {
     name: "send",

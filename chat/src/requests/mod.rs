@@ -1,7 +1,7 @@
-//! Requests: what a client can ask for. Each file has one subject, with the arguments, help and rules of its requests. The queries that
-//! answer them are in `reads`, which builds on this module.
+//! Requests: what a client or an operator can ask for. Each file has one subject, with the arguments, help and rules of its requests.
+//! `ops!` lists those of clients, and `reads` has the functions that answer.
 //!
-//! `ops!` lists them with their numbers, which are defined nowhere else.
+//! Requests combine the core with the pager. **They must not know the dispatch**, which is how a command or a query finds them.
 //!
 //! The protocol fixes the order of checks: syntax, login, fields, state. [`parse`] makes the first three:
 //!
@@ -19,21 +19,24 @@ use std::fmt;
 use std::num::NonZeroU32;
 
 use crate::grammar::control::Quoted;
-use crate::pager::ops as pager;
-use crate::{
-    ContactRequest, ErrCode, HistoryPage, HistoryPosition, IncidentScope, Key, KeyPurpose, LinkToken, LookBack,
-    MessageId, MessageIds, Millis, MonitorRequest, Name, Password, Pattern, Refusal, ScheduleRequest, ShiftsRequest,
-    Text, TicketHash, split_field,
-};
+pub use crate::grammar::numbers;
+use crate::grammar::{ErrCode, Millis, Refusal, split_field};
+use crate::pager::intake::monitors::{MONITOR, MonitorDetails};
+use crate::pager::{ContactRequest, IncidentScope, LookBack, MonitorRequest, ShiftsRequest};
+use crate::storage::{HistoryPage, HistoryPosition};
+use crate::types::{Key, KeyPurpose, LinkToken, MessageId, MessageIds, Name, Password, Pattern, Text, TicketHash};
 use activity::ActivityRequest;
 use admin::links::LinkRequest;
 use arguments::BadArguments;
 use change::Change;
 use find::SearchQuery;
 use integrations::changes::IntegrationChange;
+use paging::schedule::ScheduleRequest;
+use paging::{contact as contact_ops, incidents as incident_ops, intake as intake_ops, schedule as schedule_ops};
 use rooms::archive;
-use tickets::devices::{self, DeviceRequest};
-use tickets::push::{self, PushRequest};
+use tickets::devices::DeviceRequest;
+use tickets::push::PushRequest;
+use tickets::{devices, push};
 
 pub(crate) mod accounts;
 pub(crate) mod activity;
@@ -44,27 +47,37 @@ pub(crate) mod chats;
 pub(crate) mod choices;
 pub(crate) mod company;
 mod connection;
+pub(crate) mod credentials;
+pub(crate) mod erasure;
 pub(crate) mod find;
+pub(crate) mod forget;
 mod history;
+pub(crate) mod import;
 pub(crate) mod integrations;
 pub(crate) mod later;
+pub(crate) mod line;
 pub(crate) mod message_changes;
 pub(crate) mod messages;
 pub(crate) mod names;
+mod notices;
+mod on_call_links;
+pub(crate) mod operator;
+pub(crate) mod paging;
 pub(crate) mod pictures;
 pub(crate) mod pins;
 pub(crate) mod profiles;
 pub(crate) mod pruning;
+pub(crate) mod reads;
+pub(crate) mod retention;
 pub(crate) mod rooms;
 mod settings;
 pub(crate) mod stars;
-pub(crate) mod successors;
+mod successors;
 pub(crate) mod threads;
 pub(crate) mod tickets;
 pub(crate) mod typing;
 pub(crate) mod unread_marks;
 pub(crate) mod versions;
-pub(crate) mod visible;
 
 /// The result of parsing one line from a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -322,103 +335,96 @@ impl Op {
     }
 }
 
-/// Declares the table of ops: the number of each, and the module that defines it. An op without a number has its name in that place.
+/// Declares the table of ops, each with the module that defines it. [`numbers`] has a constant of the same name.
 macro_rules! ops {
-    ($($number:literal $op:ident: $subject:ident,)*) => {
-        /// The numbers of all ops. The log contains them, so they never change. A client can send the number instead of the name, which is
-        /// shorter, and leaves the most room in the line for a message's text.
-        #[expect(missing_docs, reason = "each has the name of its op")]
-        pub mod numbers {
-            $(pub const $op: &str = $number;)*
-        }
-
-        static OPS: &[(&str, Op)] = &[$(($number, $subject::$op),)*];
+    ($($op:ident: $subject:ident,)*) => {
+        static OPS: &[(&str, Op)] = &[$((numbers::$op, $subject::$op),)*];
     };
 }
 
 // In the order in which `help` lists them.
 ops! {
-    "0" LIST: names,
-    "1" CREATE: accounts,
-    "2" LOGIN: accounts,
-    "3" LOGOUT: accounts,
-    "4" DELETE: accounts,
-    "5" SEND: messages,
-    "6" DELIVER: messages,
-    "7" HISTORY: history,
-    "8" ERASE: messages,
-    "9" ACK: messages,
-    "10" WHO: names,
-    "11" STATUS: connection,
-    "12" PING: connection,
-    "13" PASSWD: accounts,
-    "14" JOIN: rooms,
-    "15" LEAVE: rooms,
-    "16" ROOMS: rooms,
-    "17" MEMBERS: rooms,
-    "18" CHATS: chats,
-    "19" READ: chats,
-    "20" SET: settings,
-    "21" END: rooms,
-    "22" TICKET: tickets,
-    "23" EDIT: message_changes,
-    "24" REACT: message_changes,
-    "25" UNREACT: message_changes,
-    "26" REPLY: messages,
-    "27" FIND: find,
-    "28" NOTIFY: choices,
-    "29" BLOCK: choices,
-    "30" UNBLOCK: choices,
-    "31" PUSH: push,
-    "32" UNSEND: message_changes,
-    "33" ONCALL: pager,
-    "34" OVERRIDE: pager,
-    "35" TRIGGER: pager,
-    "36" ACKNOWLEDGE: pager,
-    "37" ESCALATE: pager,
-    "38" RESOLVE: pager,
-    "39" INCIDENTS: pager,
-    "40" HEARTBEAT: pager,
-    "41" PEOPLE: profiles,
-    "42" WHOIS: profiles,
-    "43" PROFILE: profiles,
-    "44" PIN: pins,
-    "45" UNPIN: pins,
-    "46" PINS: pins,
-    "47" MENTIONS: messages,
-    "48" ADMIN: admin,
-    "49" LINK: admin,
-    "50" REDEEM: admin,
-    "51" THREAD: threads,
-    "52" THREADS: threads,
-    "53" INTEGRATION: integrations,
-    "54" CONTACT: pager,
-    "55" GROUPS: rooms,
-    "56" TRAITS: profiles,
-    "57" MAINTENANCE: pager,
-    "58" SHIFTS: pager,
-    "59" FOLLOW: threads,
-    "60" UNFOLLOW: threads,
-    "61" ACTIVITY: activity,
-    "62" SEEN: activity,
-    "63" SKIM: activity,
-    "64" TOPLEVEL: threads,
-    "65" BROADCAST: threads,
-    "66" ABSENCE: pager,
-    "67" SWAP: pager,
-    "68" SCHEDULE: pager,
-    "69" DEVICE: devices,
-    "70" CODES: connection,
-    "71" UNREAD: unread_marks,
-    "72" ARCHIVE: archive,
-    "73" UNARCHIVE: archive,
-    "74" TYPING: typing,
-    "75" COMPANY: company,
-    "76" STAR: stars,
-    "77" LATER: later,
-    "78" VERSIONS: versions,
-    "help" HELP: connection,
-    "quit" QUIT: connection,
+    LIST: names,
+    CREATE: accounts,
+    LOGIN: accounts,
+    LOGOUT: accounts,
+    DELETE: accounts,
+    SEND: messages,
+    DELIVER: messages,
+    HISTORY: history,
+    ERASE: messages,
+    ACK: messages,
+    WHO: names,
+    STATUS: connection,
+    PING: connection,
+    PASSWD: accounts,
+    JOIN: rooms,
+    LEAVE: rooms,
+    ROOMS: rooms,
+    MEMBERS: rooms,
+    CHATS: chats,
+    READ: chats,
+    SET: settings,
+    END: rooms,
+    TICKET: tickets,
+    EDIT: message_changes,
+    REACT: message_changes,
+    UNREACT: message_changes,
+    REPLY: messages,
+    FIND: find,
+    NOTIFY: choices,
+    BLOCK: choices,
+    UNBLOCK: choices,
+    PUSH: push,
+    UNSEND: message_changes,
+    ONCALL: schedule_ops,
+    OVERRIDE: schedule_ops,
+    TRIGGER: intake_ops,
+    ACKNOWLEDGE: incident_ops,
+    ESCALATE: incident_ops,
+    RESOLVE: incident_ops,
+    INCIDENTS: incident_ops,
+    HEARTBEAT: intake_ops,
+    PEOPLE: profiles,
+    WHOIS: profiles,
+    PROFILE: profiles,
+    PIN: pins,
+    UNPIN: pins,
+    PINS: pins,
+    MENTIONS: messages,
+    ADMIN: admin,
+    LINK: admin,
+    REDEEM: admin,
+    THREAD: threads,
+    THREADS: threads,
+    INTEGRATION: integrations,
+    CONTACT: contact_ops,
+    GROUPS: rooms,
+    TRAITS: profiles,
+    MAINTENANCE: schedule_ops,
+    SHIFTS: schedule_ops,
+    FOLLOW: threads,
+    UNFOLLOW: threads,
+    ACTIVITY: activity,
+    SEEN: activity,
+    SKIM: activity,
+    TOPLEVEL: threads,
+    BROADCAST: threads,
+    ABSENCE: schedule_ops,
+    SWAP: schedule_ops,
+    SCHEDULE: schedule_ops,
+    DEVICE: devices,
+    CODES: connection,
+    UNREAD: unread_marks,
+    ARCHIVE: archive,
+    UNARCHIVE: archive,
+    TYPING: typing,
+    COMPANY: company,
+    STAR: stars,
+    LATER: later,
+    VERSIONS: versions,
+    HELP: connection,
+    QUIT: connection,
 }
 
 fn matches_word((number, op): &(&str, Op), word: &[u8]) -> bool {
@@ -461,8 +467,8 @@ pub fn parse(line: &str, is_logged_in: bool) -> Parsed {
 /// text of a hook mentions nobody.
 pub fn parse_from_monitor(line: &str, is_logged_in: bool) -> Option<Parsed> {
     let (key, line) = split_key(line).ok()?;
-    let (_, args) = split_field(line).filter(|(op, _)| *op == pager::MONITOR)?;
-    let (details, line) = pager::MonitorDetails::split(args)?;
+    let (_, args) = split_field(line).filter(|(op, _)| *op == MONITOR)?;
+    let (details, line) = MonitorDetails::split(args)?;
     let Parsed { op, request, .. } = parse(line, is_logged_in);
     if let Some(change) = line.strip_prefix("integration|").and_then(IntegrationChange::parse_reading)
         && is_logged_in

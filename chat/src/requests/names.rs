@@ -1,8 +1,9 @@
 //! `list` and `who`: the names of accounts.
 
-use super::arguments::{given, page};
+use super::arguments::page;
 use super::{Op, OpKind, ReplyShape, Request};
-use crate::{Name, Pattern, Regex};
+use crate::grammar::field::given;
+use crate::types::{Name, Pattern, Regex};
 
 pub(super) const LIST: Op = Op {
     name: "list",

@@ -5,16 +5,16 @@
 
 use std::fmt::{self, Write};
 
-use super::admin::require_admin;
-use super::arguments::given;
-use super::numbers;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
+use crate::core::access::require_admin;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::field::given;
+use crate::grammar::{ErrCode, OkLine, Refusal, numbers, split_field};
 use crate::storage::encoding::encode_fields;
-use crate::{
-    AccountId, Encoding, ErrCode, FileHash, Name, OkLine, Outcome, Picture, Principal, Quota, Refusal, Row, Storage,
-    split_field,
-};
+use crate::storage::{Encoding, Row, Storage};
+use crate::types::{AccountId, FileHash, Name, Picture, Principal};
 
 /// The length of a [`Part`] in base64. SQLite moves the rest of a longer row to other pages, and reads those whenever a search for any
 /// row of any account passes it.

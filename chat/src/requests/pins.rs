@@ -4,13 +4,16 @@ use std::fmt::{self, Write};
 
 use super::arguments::{id, required};
 use super::change::Change;
-use super::visible::{VisibleMessage, visible_message};
-use super::{Op, OpKind, ReplyShape, Request, numbers};
-use crate::grammar::number;
+use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::core::visible::{VisibleMessage, visible_message};
+use crate::grammar::{ErrCode, OkLine, Refusal, number, numbers};
 use crate::limits::PINS_MAX;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{ErrCode, EventKind, Fact, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage};
+use crate::storage::Storage;
+use crate::types::{EventKind, Fact, MessageId, Name, Principal};
 
 pub(super) const PIN: Op = Op {
     name: "pin",

@@ -2,18 +2,23 @@
 
 use std::fmt::{self, Write};
 
-use super::arguments::{BadArguments, after_name, given, pair};
+use super::arguments::{BadArguments, after_name, pair};
 use super::change::Change;
-use super::{Op, OpKind, ReplyShape, Request, numbers};
+use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::features::Feature;
 use crate::grammar::control::Quoted;
-use crate::grammar::number;
+use crate::grammar::field::given;
+use crate::grammar::{ErrCode, Millis, OkLine, Refusal, number, numbers, split_field};
 use crate::limits::{DISPLAY_NAME_BYTES_MAX, PASSWORD_RESETS_MAX, PAUSE_MILLIS_MAX, PEOPLE_MAX};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, DisplayName, Effect, ErrCode, EventKind, Feature, Millis, Name, OkLine, Outcome, PasswordReset,
-    Principal, QuietHours, Quota, Refusal, Status, StatusText, Storage, TimeSpan, Until, split_field,
-};
+use crate::pager::Until;
+use crate::storage::Storage;
+use crate::types::pager::TimeSpan;
+use crate::types::{AccountId, DisplayName, EventKind, Name, PasswordReset, Principal, QuietHours, Status, StatusText};
 
 pub(super) const PEOPLE: Op = Op {
     name: "people",

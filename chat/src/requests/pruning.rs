@@ -6,9 +6,13 @@
 use std::fmt::{self, Write};
 
 use super::choices::{ChoiceAction, ChoiceRequest};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{AccountId, Choice, ErrCode, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::{ErrCode, OkLine, Refusal, split_field};
+use crate::storage::Storage;
+use crate::types::{AccountId, Choice, Name, Principal};
 
 /// The word that precedes the wrapped request in the log.
 const TIDY: &str = "tidy";

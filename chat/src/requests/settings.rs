@@ -1,8 +1,9 @@
 //! The request `set`, which changes a setting of a room or of its paging.
 
 use super::arguments::{BadArguments, pair};
+use super::paging::schedule;
 use super::{Op, OpKind, ReplyShape, rooms};
-use crate::{pager, split_field};
+use crate::grammar::split_field;
 
 pub(super) const SET: Op = Op {
     name: "set",
@@ -34,10 +35,10 @@ pub(super) const SET: Op = Op {
         let what = typed.to_ascii_lowercase();
         if rooms::SETTINGS.contains(&what.as_str()) {
             rooms::parse_setting(room, &what, value?)
-        } else if pager::ops::SETTINGS.contains(&what.as_str()) {
-            pager::ops::parse_setting(room, &what, value?)
+        } else if schedule::SETTINGS.contains(&what.as_str()) {
+            schedule::parse_setting(room, &what, value?)
         } else {
-            Err(BadArguments::unknown("setting", typed, rooms::SETTINGS.iter().chain(&pager::ops::SETTINGS)))
+            Err(BadArguments::unknown("setting", typed, rooms::SETTINGS.iter().chain(&schedule::SETTINGS)))
         }
     },
 };

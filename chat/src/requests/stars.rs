@@ -5,14 +5,17 @@ use std::fmt::{self, Write};
 use super::arguments::{BadArguments, required};
 use super::change::Change;
 use super::chats::{chat_id, chat_name};
-use super::{Op, OpKind, ReplyShape, Request, numbers};
+use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::{ErrCode, OkLine, Refusal, numbers, split_field};
 use crate::limits::STARS_MAX;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
 use crate::storage::encoding::encode_fields;
-use crate::{
-    AccountId, Effect, ErrCode, EventKind, Name, OkLine, Outcome, Principal, Quota, Refusal, Row, Storage, split_field,
-};
+use crate::storage::{Row, Storage};
+use crate::types::{AccountId, EventKind, Name, Principal};
 
 const OFF: &str = "off";
 

@@ -3,7 +3,8 @@
 //!
 //! Messages show only names. Without a line between them, the reader could take the new account for the earlier one.
 
-use crate::{AccountId, ConversationEvent, EventKind, HistoryPage, MessageId, Name, Storage};
+use crate::storage::{HistoryPage, Storage};
+use crate::types::{AccountId, ConversationEvent, EventKind, MessageId, Name};
 
 /// The maximum number of such changes of account that one answer to `history` marks. Accounts that exchanged no message with the reader do
 /// not count.

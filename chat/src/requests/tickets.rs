@@ -7,12 +7,14 @@ pub(crate) mod shown_pushes;
 
 use super::arguments::{BadArguments, pair};
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::context::ApplyContext;
+use crate::core::effect::Effect;
+use crate::core::outcome::Outcome;
+use crate::features::Feature;
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
 use crate::pager::chat_changes;
-use crate::rules::context::ApplyContext;
-use crate::{
-    AccountId, Effect, Feature, MessageId, Name, Outcome, Storage, Subscribed, TicketDetails, TicketHash, TicketId,
-};
+use crate::storage::{Storage, Subscribed};
+use crate::types::{AccountId, MessageId, Name, TicketDetails, TicketHash, TicketId};
 
 pub(super) const TICKET: Op = Op {
     name: "ticket",

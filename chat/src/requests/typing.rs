@@ -1,11 +1,14 @@
 //! The request `typing`. A *typing notice* says that somebody is writing a message. It never enters the log or the state.
 
-use super::arguments::{BadArguments, given, id, no_args, required};
-use super::choices::has_blocked;
+use super::arguments::{BadArguments, id, no_args, required};
 use super::rooms::messages::room_for_message;
 use super::{Op, OpKind, ReplyShape, Request};
-use crate::rules::context::{OrRefused, Refused};
-use crate::{AccountId, ErrCode, MessageId, Name, Storage, split_field};
+use crate::core::access::has_blocked;
+use crate::core::context::{OrRefused, Refused};
+use crate::grammar::field::given;
+use crate::grammar::{ErrCode, split_field};
+use crate::storage::Storage;
+use crate::types::{AccountId, MessageId, Name};
 
 /// An account that is part of more blocks sends no notices to rooms.
 const BLOCKS_MAX: usize = 40;

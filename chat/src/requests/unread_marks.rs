@@ -8,15 +8,16 @@ use std::fmt::{self, Write};
 use super::arguments::{id, pair};
 use super::change::Change;
 use super::chats::{chat_id, chat_name};
-use super::{Op, OpKind, ReplyShape, Request, numbers};
-use crate::grammar::number;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
+use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::{ErrCode, OkLine, Refusal, number, numbers, split_field};
 use crate::storage::encoding::encode_fields;
-use crate::{
-    AccountId, Effect, ErrCode, EventKind, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Row, Storage,
-    split_field,
-};
+use crate::storage::{Row, Storage};
+use crate::types::{AccountId, EventKind, MessageId, Name, Principal};
 
 const MARKS_MAX: usize = 100;
 

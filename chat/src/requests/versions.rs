@@ -1,15 +1,12 @@
 //! The request `versions`, by which a client checks its copy of many chats without fetching their messages.
-//!
-//! The *version* of a chat is the index of the last entry that has changed or removed one of its messages. A new message leaves it alone,
-//! and so does the event of an incident. A room has one version for all members. Each side of a direct chat has its own, because nobody
-//! learns what the other has erased.
 
 use super::arguments::{BadArguments, required};
-use super::rooms::abandoned::account_exists;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::versions::Version;
+use crate::features::Feature;
 use crate::limits::VERSIONS_MAX;
-use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Feature, HistoryPage, Message, MessageId, Name, Row, Storage};
+use crate::storage::{HistoryPage, Storage};
+use crate::types::{AccountId, MessageId, Name};
 
 pub(super) const VERSIONS: Op = Op {
     name: "versions",
@@ -26,57 +23,6 @@ pub(super) const VERSIONS: Op = Op {
         Ok(Request::Versions(chats.map(Name::fold_chat).collect::<Result<_, _>>()?))
     },
 };
-
-/// Its owner is the mailbox. Its key is the room, or the first account that had the other side's name.
-struct Version(u64);
-
-encode_fields! { Version { 0 } }
-
-impl Row for Version {
-    const TABLE: &'static str = "chat_versions";
-    type Owner = AccountId;
-    type Key = AccountId;
-}
-
-/// Records that the entry at `index` changes or removes messages of a room.
-pub(crate) fn advance_room<S: Storage>(storage: &mut S, index: u64, room: AccountId) -> Result<(), S::Error> {
-    if storage.has_feature(Feature::ChatVersions) {
-        storage.set_row(room, &room, index, &Version(index))
-    } else {
-        Ok(())
-    }
-}
-
-/// Records that the entry at `index` changes or removes a message in one mailbox that has it.
-pub(crate) fn advance<S: Storage>(
-    storage: &mut S,
-    index: u64,
-    mailbox: AccountId,
-    message: &Message,
-) -> Result<(), S::Error> {
-    if message.to.is_room() {
-        return advance_room(storage, index, mailbox);
-    }
-    if !storage.has_feature(Feature::ChatVersions) || !account_exists(storage, Some(mailbox))? {
-        return Ok(());
-    }
-    let is_sender = storage.name_of(mailbox)?.as_ref() == Some(&message.from);
-    let Some(other) = storage.first_account_named(if is_sender { &message.to } else { &message.from })? else {
-        return Ok(());
-    };
-    storage.set_row(mailbox, &other, index, &Version(index))
-}
-
-/// Removes a direct message from one mailbox that has it.
-pub(crate) fn erase_direct<S: Storage>(
-    storage: &mut S,
-    index: u64,
-    mailbox: AccountId,
-    message: &Message,
-) -> Result<(), S::Error> {
-    advance(storage, index, mailbox, message)?;
-    storage.erase(mailbox, message.id)
-}
 
 /// What a client needs to check its copy of a chat.
 #[derive(Clone, Debug, PartialEq, Eq)]

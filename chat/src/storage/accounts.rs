@@ -1,7 +1,7 @@
 //! The storage of accounts, and the names that accounts and rooms have had.
 
-use super::base::StorageBase;
-use crate::{AccountId, Name, NameChanges, NamesSnapshot, PasswordHash};
+use super::{NameChanges, NamesSnapshot, StorageBase};
+use crate::types::{AccountId, Name, PasswordHash};
 
 /// An account as it is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! The storage of the activity records of accounts, such as the last login.
 
-use super::base::StorageBase;
-use crate::AccountId;
+use super::StorageBase;
+use crate::types::AccountId;
 
 /// A kind of activity record that the state keeps for an account. Requires log format 5.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

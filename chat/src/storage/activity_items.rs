@@ -1,7 +1,7 @@
 //! The storage of what `activity` needs besides mentions and read marks.
 
-use super::base::StorageBase;
-use crate::{AccountId, IdRange, MessageId};
+use super::StorageBase;
+use crate::types::{AccountId, IdRange, MessageId};
 
 /// How a message relates to the threads that an account follows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use crate::Feature;
+use crate::features::Feature;
 
 /// The error type and the format of a storage. Every storage trait extends this one.
 pub trait StorageBase {

@@ -1,7 +1,7 @@
 //! The storage of the blocks and notification levels that accounts have chosen.
 
-use super::base::StorageBase;
-use crate::{AccountId, Choice};
+use super::StorageBase;
+use crate::types::{AccountId, Choice};
 
 /// Stores the blocks and notification levels that accounts have chosen.
 pub trait ChoiceStorage: StorageBase {

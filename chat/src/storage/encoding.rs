@@ -1,6 +1,7 @@
 //! The stored form of a [`crate::Row`]: decimal numbers or words, each followed by a space. A list begins with its length.
 
-use crate::{AccountId, MessageId, Millis};
+use crate::grammar::Millis;
+use crate::types::{AccountId, MessageId};
 
 /// A value that can be part of a row. `encode_fields!` implements it for a struct.
 pub trait Encoding: Sized {
@@ -26,13 +27,13 @@ pub trait Encoding: Sized {
 /// Encodes each of these structs as its fields, in the given order.
 macro_rules! encode_fields {
     ($($type:ty { $($field:tt),* })*) => {$(
-        impl $crate::Encoding for $type {
+        impl $crate::storage::Encoding for $type {
             fn encode(&self, out: &mut String) {
-                $($crate::Encoding::encode(&self.$field, out);)*
+                $($crate::storage::Encoding::encode(&self.$field, out);)*
             }
 
             fn decode(rest: &mut &str) -> Option<Self> {
-                Some(Self { $($field: $crate::Encoding::decode(rest)?),* })
+                Some(Self { $($field: $crate::storage::Encoding::decode(rest)?),* })
             }
         }
     )*};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::base::StorageBase;
-use crate::{AccountId, Fact, Facts, FileHash, HistoryPage, IdRange, MessageId};
+use super::{HistoryPage, StorageBase};
+use crate::types::{AccountId, Fact, Facts, FileHash, IdRange, MessageId};
 
 /// Stores the metadata ("facts") of messages: replies, mentions, files, edits and reactions.
 pub trait FactStorage: StorageBase {

@@ -1,7 +1,8 @@
 //! The storage of imports: their progress, the ids that they have assigned, and what sets imported direct messages apart from others.
 
-use super::base::StorageBase;
-use crate::{AccountId, IdRange, ImportId, ImportProgress, ImportTrace, MessageId, Millis, Text};
+use super::StorageBase;
+use crate::grammar::Millis;
+use crate::types::{AccountId, IdRange, ImportId, ImportProgress, ImportTrace, MessageId, Text};
 
 /// Stores the progress of imports, and their messages. Before log format 14, the methods that read find nothing, and the others must not be
 /// called.

@@ -1,7 +1,7 @@
 //! The storage of the undelivered messages of each account.
 
-use super::base::StorageBase;
-use crate::{AccountId, IdRange, Message, MessageId};
+use super::StorageBase;
+use crate::types::{AccountId, IdRange, Message, MessageId};
 
 /// Stores which messages to each account are still undelivered.
 pub trait InboxStorage: StorageBase {

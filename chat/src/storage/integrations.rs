@@ -1,7 +1,7 @@
 //! The storage of integration keys.
 
-use super::base::StorageBase;
-use crate::{AccountId, Integration, IntegrationId, KeyReadings, TicketHash};
+use super::StorageBase;
+use crate::types::{AccountId, Integration, IntegrationId, KeyReadings, TicketHash};
 
 /// Selects integration keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

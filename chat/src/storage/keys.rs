@@ -1,7 +1,8 @@
 //! The storage of idempotency keys, each with the outcome of its request.
 
-use super::base::StorageBase;
-use crate::{AccountId, Key, Millis};
+use super::StorageBase;
+use crate::grammar::Millis;
+use crate::types::{AccountId, Key};
 
 /// The pseudo-account under which the idempotency keys of operator commands are stored. No real account has this id.
 pub const OPERATOR: AccountId = AccountId(0);

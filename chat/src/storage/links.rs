@@ -1,7 +1,7 @@
 //! The storage of invitations and reset links.
 
-use super::base::StorageBase;
-use crate::{Link, LinkId, TicketHash};
+use super::StorageBase;
+use crate::types::{Link, LinkId, TicketHash};
 
 /// Stores the links that admins have created. Before log format 15 there are none, and none can be stored.
 pub trait LinkStorage: StorageBase {

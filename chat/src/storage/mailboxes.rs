@@ -1,7 +1,8 @@
 //! The storage of mailboxes, and of the read marks of direct chats. A *mailbox* is the message history of one account or room.
 
-use super::base::StorageBase;
-use crate::{AccountId, Message, MessageId, Millis, Name};
+use super::StorageBase;
+use crate::grammar::Millis;
+use crate::types::{AccountId, Message, MessageId, Name};
 
 /// Selects a page of a message history, relative to a position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -1,7 +1,7 @@
 //! The storage of the present and former members of rooms.
 
-use super::base::StorageBase;
-use crate::{AccountId, Departure, MemberRecord, MessageId, Name, RoomMember};
+use super::StorageBase;
+use crate::types::{AccountId, Departure, MemberRecord, MessageId, Name, RoomMember};
 
 /// Which messages of a room count as unread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -1,7 +1,8 @@
 //! The storage of messages as they are sent, edited and erased.
 
-use super::base::StorageBase;
-use crate::{AccountId, Message, MessageId, Millis, Text};
+use super::StorageBase;
+use crate::grammar::Millis;
+use crate::types::{AccountId, Message, MessageId, Text};
 
 /// The sender and the recipient of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use std::fmt;
 use std::ops::Bound;
 use std::sync::Arc;
 
-use crate::Name;
+use crate::types::Name;
 
 /// A view of the names of all existing accounts at one moment.
 pub trait AccountNames {

@@ -1,7 +1,7 @@
 //! The storage of the profiles of accounts.
 
-use super::base::StorageBase;
-use crate::{AccountId, Profile};
+use super::StorageBase;
+use crate::types::{AccountId, Profile};
 
 /// Stores the profiles of accounts. Before log format 15, every account has the default profile, and none can be stored.
 pub trait ProfileStorage: StorageBase {

@@ -1,7 +1,8 @@
 //! The storage of the records from which the retention decides when a message expires.
 
-use super::base::StorageBase;
-use crate::{AccountId, IdRange, Millis};
+use super::StorageBase;
+use crate::grammar::Millis;
+use crate::types::{AccountId, IdRange};
 
 /// A record of when messages were delivered, from which their retention period counts. It covers the messages that one receipt delivered to
 /// an account, or one message that was sent to a room. It is kept only if a retention period is configured, and until that has passed.

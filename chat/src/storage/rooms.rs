@@ -1,7 +1,7 @@
 //! The storage of rooms and their settings.
 
-use super::messages::MessageStorage;
-use crate::{AccountId, MessageId, Name, Room};
+use super::MessageStorage;
+use crate::types::{AccountId, MessageId, Name, Room};
 
 /// Stores rooms and their settings.
 pub trait RoomStorage: MessageStorage {

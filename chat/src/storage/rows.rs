@@ -1,8 +1,7 @@
 //! Tables that need no code in the storages. Each is one type, a [`Row`], which is stored as text under an owner and a key.
 
-use super::base::StorageBase;
-use super::encoding::Encoding;
-use crate::{AccountId, MessageId};
+use super::{Encoding, StorageBase};
+use crate::types::{AccountId, MessageId};
 
 /// The owner of the rows that concern the whole cluster. No account has this id.
 pub(crate) const CLUSTER: AccountId = AccountId(0);

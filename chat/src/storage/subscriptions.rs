@@ -1,7 +1,7 @@
 //! The storage of Web Push subscriptions and the cluster's push key.
 
-use super::base::StorageBase;
-use crate::{AccountId, PushKey, Subscription, SubscriptionId, TicketHash};
+use super::StorageBase;
+use crate::types::{AccountId, PushKey, Subscription, SubscriptionId, TicketHash};
 
 /// Selects Web Push subscriptions for [`SubscriptionStorage::subscriptions`].
 #[derive(Clone, Copy, Debug)]

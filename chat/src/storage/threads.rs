@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::base::StorageBase;
-use crate::{AccountId, MessageId};
+use super::StorageBase;
+use crate::types::{AccountId, MessageId};
 
 /// What is stored about a thread in a room.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! The storage of the login tickets of accounts.
 
-use super::base::StorageBase;
-use crate::{AccountId, TicketDetails, TicketHash, TicketId};
+use super::StorageBase;
+use crate::types::{AccountId, TicketDetails, TicketHash, TicketId};
 
 /// Stores the tickets of accounts: random tokens with which a client can log in instead of the password.
 pub trait TicketStorage: StorageBase {

@@ -3,10 +3,12 @@
 use std::fmt;
 use std::sync::Arc;
 
+use super::pager::{IncidentEvent, PageResult};
+use super::{AccountId, File, MessageId, Name};
 use crate::grammar::code::tokens;
 use crate::grammar::control::has_control;
+use crate::grammar::{ErrCode, Millis, Refusal};
 use crate::limits::REACTION_BYTES_MAX;
-use crate::{AccountId, ErrCode, File, IncidentEvent, MessageId, Millis, Name, PageResult, Refusal};
 
 /// A piece of metadata about a message. Facts are shown in the order of these variants.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,9 +5,8 @@ use std::sync::Arc;
 
 use crate::grammar::code::tokens;
 use crate::grammar::control::has_control;
-use crate::grammar::{hex, number};
+use crate::grammar::{ErrCode, Refusal, hex, number};
 use crate::limits::FILE_NAME_BYTES_MAX;
-use crate::{ErrCode, Refusal};
 
 /// The SHA-256 of a file. Equal files are stored once.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -24,10 +24,9 @@
 
 use std::fmt;
 
-use super::import_trace::ImportOrigin;
-use crate::grammar::number;
+use super::{AccountId, DisplayName, File, ImportOrigin, MessageId, Name, PasswordHash, Reaction, Text};
+use crate::grammar::{Millis, number, split_field};
 use crate::limits::{IMPORT_CLEAN_IDS_MAX, TOPIC_BYTES_MAX};
-use crate::{AccountId, DisplayName, File, MessageId, Millis, Name, PasswordHash, Reaction, Text, split_field};
 
 /// A hash of an export and of the names chosen for it. It identifies an import when the command is repeated. It covers the content and not
 /// the ZIP, because people unpack an export and zip it again.

@@ -1,6 +1,7 @@
 //! What the state keeps of an import, so that a later one adds nothing twice.
 
-use crate::{AccountId, Millis};
+use super::AccountId;
+use crate::grammar::Millis;
 
 /// A hash of what identifies a person or a chat in all exports of a workspace, such as Slack's id for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
+use super::{AccountId, MessageId, Name, TicketHash};
 use crate::grammar::code::tokens;
-use crate::grammar::hex;
-use crate::{AccountId, ErrCode, MessageId, Millis, Name, Refusal, TicketHash, split_field};
+use crate::grammar::{ErrCode, Millis, Refusal, hex, split_field};
 
 /// How old the recorded use of a key must be before another one is logged.
 const USE_INTERVAL_MILLIS: u64 = 60 * 60 * 1_000;

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::Refusal;
+use crate::grammar::Refusal;
 use crate::grammar::control::has_control;
 use crate::limits::KEY_BYTES_MAX;
 

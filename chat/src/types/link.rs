@@ -4,9 +4,9 @@
 
 use std::fmt;
 
+use super::{AccountId, TicketHash};
 use crate::grammar::code::tokens;
-use crate::grammar::hex;
-use crate::{AccountId, ErrCode, Millis, Refusal, TicketHash};
+use crate::grammar::{ErrCode, Millis, Refusal, hex};
 
 /// The prefix of every link token.
 const PREFIX: &str = "link-";

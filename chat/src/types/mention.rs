@@ -6,16 +6,16 @@
 //! After `here`, `channel` and `everyone`, the name `all` is listed too.
 
 mod prose;
-pub(crate) mod scripts;
+pub(super) mod scripts;
 pub(crate) mod teams;
 
 use std::fmt;
 
-use crate::Name;
+use super::name::ALL;
+use super::{Name, is_cjk_punctuation, is_unspaced};
 use crate::limits::{MENTION_NAMES_MAX, MENTION_UNSPACED_NAMES_MAX, MENTIONS_MAX, NAME_BYTES_MAX};
-use crate::types::name::ALL;
 use prose::{AT_SIGNS, AtSign};
-use scripts::{is_cjk_punctuation, is_combining, is_folded_cjk, is_letter, is_spaced_letter, is_unspaced};
+use scripts::{is_combining, is_folded_cjk, is_letter, is_spaced_letter};
 
 /// The work budget for one text, in units of up to 100 instructions. It is enough for [`MENTIONS_MAX`] names in any script. A text that
 /// needs more mentions only the names that were found until then. `benches/instructions` searches for the worst text.

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use crate::{Millis, Name, Text};
+use super::{Name, Text};
+use crate::grammar::{Millis, number};
 
 /// Permanently identifies an account or a room. It is the index of the log entry that created it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
@@ -117,4 +118,10 @@ impl fmt::Display for MessageIds {
         }
         Ok(())
     }
+}
+
+/// Parses a list of message ids. Accepts only the printed form: ascending, each id once.
+pub(crate) fn parse_ids(words: &str) -> Option<MessageIds> {
+    let ids: Vec<MessageId> = words.split(',').map(|id| number::parse(id).map(MessageId)).collect::<Option<_>>()?;
+    if ids.is_sorted_by(|one, next| one < next) { MessageIds::new(ids) } else { None }
 }

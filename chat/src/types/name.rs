@@ -15,8 +15,8 @@ use smol_str::SmolStr;
 use unicode_script::{Script, UnicodeScript};
 
 use crate::grammar::control::has_control;
+use crate::grammar::{ErrCode, Refusal};
 use crate::limits::NAME_BYTES_MAX;
-use crate::{ErrCode, Refusal};
 
 /// The normalized (case-folded) name of an account, or of a room, which begins with `#`. Cheap to clone; ordered by bytes. A usual name
 /// needs no allocation.

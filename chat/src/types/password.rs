@@ -14,10 +14,11 @@ use std::sync::Arc;
 use precis_profiles::OpaqueString;
 use precis_profiles::precis_core::profile::Rules as _;
 
+use super::TICKET_PREFIX;
 use crate::fnv::Fnv1a;
+use crate::grammar::Refusal;
 use crate::grammar::control::has_control;
 use crate::limits::PASSWORD_HASH_BYTES_MAX;
-use crate::{Refusal, TICKET_PREFIX};
 
 /// No password can begin like a ticket, and no ticket goes on like this.
 const PASS_PREFIX: &str = "ticket-pass-";

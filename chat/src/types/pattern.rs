@@ -8,8 +8,8 @@ use std::fmt;
 use regex_lite::{Regex, RegexBuilder};
 
 use crate::grammar::control::Quoted;
+use crate::grammar::{ErrCode, Refusal};
 use crate::limits::{PATTERN_BYTES_MAX, PATTERN_COMPILED_BYTES_MAX, PATTERN_NEST_LEVELS_MAX};
-use crate::{ErrCode, Refusal};
 
 /// A regex as a client typed it: short enough, and not compiled yet.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use base64ct::{Base64, Encoding as _};
 use sha2::{Digest as _, Sha256};
 
+use super::{FileHash, FileKind};
+use crate::grammar::{ErrCode, Refusal};
 use crate::limits::PICTURE_BYTES_MAX;
-use crate::{ErrCode, FileHash, FileKind, Refusal};
 
 /// The bytes of a small PNG, JPEG or WebP file. Only the first ones are checked, because nothing here decodes it. `Display` prints them
 /// in base64. Cheap to clone.

@@ -5,10 +5,10 @@ use std::fmt;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::daily_period::{DAY_MINUTES, is_zone_name, parse_daily_period};
+use super::{AccountId, Name};
 use crate::grammar::control::{Quoted, has_control};
-use crate::grammar::number;
+use crate::grammar::{ErrCode, Millis, Refusal, number};
 use crate::limits::DISPLAY_NAME_BYTES_MAX;
-use crate::{AccountId, ErrCode, Millis, Name, Refusal};
 
 /// The settings of an account besides its name and password. An account that has set nothing has the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use super::subscription::{Endpoint, host_and_port};
-use crate::{ErrCode, Refusal};
+use super::Endpoint;
+use super::subscription::host_and_port;
+use crate::grammar::{ErrCode, Refusal};
 
 /// The allowed hosts and ports of push services (`push.hosts`). An entry `*.name` is stored as `.name`, and matches all subdomains.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

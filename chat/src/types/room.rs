@@ -3,8 +3,9 @@
 //! A room is an account without logins. Its id is the index of the entry that created it. Its mailbox has the only copy
 //! of each message, and all members read it.
 
+use super::{AccountId, Level, MessageId, Name, Text};
+use crate::grammar::Millis;
 use crate::grammar::code::tokens;
-use crate::{AccountId, Level, MessageId, Millis, Name, Text};
 
 /// A chat room, as the state stores it.
 #[derive(Clone, Debug, PartialEq, Eq)]

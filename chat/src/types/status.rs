@@ -2,11 +2,13 @@
 
 use std::fmt;
 
+use super::AccountId;
 use super::profile::normalize;
 use crate::grammar::control::has_control;
+use crate::grammar::{ErrCode, Millis, Refusal};
 use crate::limits::STATUS_BYTES_MAX;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Encoding, ErrCode, Millis, Refusal, Row};
+use crate::storage::{Encoding, Row};
 
 /// A stored status. The state has no clock, so it keeps one that has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]

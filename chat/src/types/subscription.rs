@@ -3,8 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::grammar::number;
-use crate::{AccountId, MessageId, Refusal, TicketHash, split_field};
+use super::{AccountId, MessageId, TicketHash};
+use crate::grammar::{Refusal, number, split_field};
 
 const ENDPOINT_BYTES_MAX: usize = 1024;
 const SCHEME: &str = "https://";

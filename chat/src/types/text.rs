@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::grammar::control::has_control_but_tab;
-use crate::{ErrCode, Refusal};
+use crate::grammar::{ErrCode, Refusal};
 
 /// The text of a message. Cheap to clone.
 #[derive(Clone, PartialEq, Eq, Hash)]

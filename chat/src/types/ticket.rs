@@ -6,8 +6,8 @@
 
 use std::fmt;
 
-use crate::grammar::hex;
-use crate::{DisplayName, Millis};
+use super::DisplayName;
+use crate::grammar::{Millis, hex};
 
 /// The prefix of every ticket. No password may begin with it.
 pub const TICKET_PREFIX: &str = "ticket-";

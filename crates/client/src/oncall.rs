@@ -4,7 +4,8 @@
 //! into that of a whole room, and the timeout `0` would remove a heartbeat. The shorthands refuse such a field with `BAD_REQUEST` without
 //! sending anything. The replica checks everything else.
 
-use chat::{DataLine, ErrCode, MessageId, Millis, OkLine, Refusal, TriggerResult};
+use chat::pager::TriggerResult;
+use chat::{DataLine, ErrCode, MessageId, Millis, OkLine, Refusal};
 
 use crate::{ChatEvent, Client, FinalLine, Reply, RequestError};
 

@@ -6,11 +6,11 @@
 //! - [`session`] handles one client connection.
 //! - [`replica`] connects sessions, consensus and storage on one replica.
 //! - [`machine`] applies committed log entries to the chat's state.
-//! - [`paging`] works out who is on call and when pages are held, and [`quiet_hours`] whose notifications are paused.
+//! - [`on_call`] works out who is on call and when pages are held, and [`quiet_hours`] whose notifications are paused.
 //! - [`wire`] encodes and decodes the messages between replicas.
 
 pub mod machine;
-pub mod paging;
+pub mod on_call;
 pub mod quiet_hours;
 pub mod replica;
 pub mod session;

@@ -12,7 +12,7 @@ use std::time::Duration;
 use std::{env, io, vec};
 
 use bytes::Bytes;
-use chat::ServiceFailure;
+use chat::pager::ServiceFailure;
 use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::body::Incoming;

@@ -109,7 +109,7 @@ impl Replica {
                 SessionResponse::PushTested(plainsong_replica::session::messages::PushTestResult::Accepted)
             }
             SessionOp::Who { after, limit } => SessionResponse::Who(self.online(after.as_ref(), limit)),
-            SessionOp::TestPhone(_) => SessionResponse::PhoneTested(chat::PageResult::Accepted),
+            SessionOp::TestPhone(_) => SessionResponse::PhoneTested(chat::pager::PageResult::Accepted),
             SessionOp::PagingVerdict(_) => SessionResponse::PagingVerdict(Vec::new()),
             SessionOp::PagingServices => SessionResponse::PagingServices(Box::default()),
             SessionOp::WatchTyping(_) | SessionOp::Typing(_) => SessionResponse::Outcome(chat::Outcome::Noted),

@@ -4,10 +4,8 @@
 
 use std::borrow::Cow;
 
-use chat::{
-    AccountChange, Change, Command, ContactAction, ImportStep, IntegrationAction, PhoneEntry, PushChange,
-    ScheduleChange, TicketHash,
-};
+use chat::pager::{ContactAction, PhoneEntry, ScheduleChange};
+use chat::{AccountChange, Change, Command, ImportStep, IntegrationAction, PushChange, TicketHash};
 use plainsong_consensus::Body;
 use plainsong_replica::machine::body;
 

@@ -1,6 +1,6 @@
 //! What one replica has acknowledged, every replica shows: accounts, messages, histories, keys, and online accounts.
 //!
-//! Each request by itself is tested where it is decided (`chat/src/rules`, `crates/replica/src/session`), and each example of
+//! Each request by itself is tested where it is decided (`chat/src/requests`, `crates/replica/src/session`), and each example of
 //! docs/reference/protocol.md is played in [`crate::messaging::protocol_examples`].
 //!
 //! Holds: A request with a key is done once, also when it is repeated on another replica or after a restart.

@@ -1,9 +1,12 @@
 //! Names an incident by its alert, so that the name means the same in every draft and in the log.
 
+use crate::grammar::Millis;
 use crate::pager::incidents::interruptions::read_coverage;
 use crate::pager::incidents::records::hash_text;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Encoding, Fact, Incident, MessageId, Millis, PhonePage, Row, Storage};
+use crate::storage::{Encoding, Row, Storage};
+use crate::types::pager::{Incident, PhonePage};
+use crate::types::{AccountId, Fact, MessageId};
 
 /// The index of a draft's first entry. No log gets this far.
 pub const FIRST_DRAFT_INDEX: u64 = 1 << 61;
@@ -14,7 +17,7 @@ const MARK_BITS: u32 = 20;
 /// The name of an alert. Its *subject* is a hash of the sender, and of the deduplication key, the job or else the text. Its *mark* is a hash
 /// of what is firing, because an answer covers no more than that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct AlertName {
+pub(crate) struct AlertName {
     pub subject: u64,
     pub mark: u64,
 }
@@ -58,7 +61,7 @@ impl PhonePage {
 
 /// What kept entries have done to an incident.
 #[derive(Debug, Default)]
-pub(super) struct KeptTraces {
+pub(crate) struct KeptTraces {
     /// When its first alert was kept. That can be long before the incident was logged.
     pub began: Option<Millis>,
     /// The index of the entry with its last kept alert, or 0.
@@ -70,7 +73,7 @@ pub(super) struct KeptTraces {
 
 /// A page that a replica has sent alone.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct KeptPage {
+pub(crate) struct KeptPage {
     /// The index of its entry.
     pub index: u64,
     /// When it ended.

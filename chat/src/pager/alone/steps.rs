@@ -1,13 +1,17 @@
 //! Turns the steps of a draft into names, and such names back into the steps of the state at hand.
 
-use super::names::{self, AlertName, FIRST_DRAFT_INDEX, KeptPage, KeptTraces, Named};
-use crate::pager::leader_entries::expire_acknowledgements;
-use crate::rules::context::{ApplyContext, OrRefused};
-use crate::{LeaderEntry, LeaderRecord, MessageId, Outcome, Step, Storage};
+use super::names;
+use super::names::{AlertName, FIRST_DRAFT_INDEX, KeptPage, KeptTraces, Named};
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::outcome::Outcome;
+use crate::pager::leader_entries::{LeaderEntry, LeaderRecord, expire_acknowledgements};
+use crate::storage::Storage;
+use crate::types::MessageId;
+use crate::types::pager::Step;
 
 impl LeaderEntry {
     /// Returns its steps, if it is the result of a page.
-    pub(super) fn paged_steps(&self) -> Option<&[Step]> {
+    pub(crate) fn paged_steps(&self) -> Option<&[Step]> {
         match &self.record {
             LeaderRecord::PageResult(_, steps) | LeaderRecord::Retried(.., steps) => Some(steps),
             _ => None,
@@ -24,7 +28,7 @@ impl LeaderEntry {
 }
 
 /// Returns the steps that this draft has taken for an incident since that was last answered or grew.
-pub(super) fn taken_alone<S: Storage>(storage: &S, id: MessageId) -> Result<u64, S::Error> {
+pub(crate) fn taken_alone<S: Storage>(storage: &S, id: MessageId) -> Result<u64, S::Error> {
     let since = FIRST_DRAFT_INDEX.max(storage.alert_tracking(id)?.grown);
     Ok(KeptTraces::read(storage, id)?.last_page.filter(|last| last.index >= since).map_or(0, |last| last.steps))
 }
@@ -43,7 +47,7 @@ fn record_page<S: Storage>(
 }
 
 /// Records the `result` of a page in a draft, ahead of its ordinary effect. Returns it with names in place of its steps.
-pub(super) fn name<S: Storage>(
+pub(crate) fn name<S: Storage>(
     storage: &mut S,
     entry: &ApplyContext<'_>,
     result: &LeaderEntry,
@@ -64,7 +68,7 @@ pub(super) fn name<S: Storage>(
 }
 
 /// Lets a kept page end the current step of each incident that it names, unless that has changed, or has had this page or a later one.
-pub(super) fn apply<S: Storage>(
+pub(crate) fn apply<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     result: &LeaderEntry,

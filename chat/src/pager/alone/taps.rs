@@ -2,12 +2,18 @@
 //!
 //! The leader can read such a tap before the kept alert is in the log. So it is used up for each incident that it meets, and not as a whole.
 
-use super::names::{self, KeptPage, KeptTraces, Named};
+use super::names;
+use super::names::{KeptPage, KeptTraces, Named};
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::outcome::Outcome;
+use crate::grammar::Millis;
 use crate::limits::PHONE_PAGE_MILLIS;
+use crate::pager::arguments::IncidentSelector;
 use crate::pager::incidents::lifecycle;
 use crate::pager::phones::taps::{count_results, covered_incidents};
-use crate::rules::context::{ApplyContext, OrRefused};
-use crate::{Fact, Incident, IncidentEvent, IncidentSelector, Millis, Outcome, PhonePage, Principal, Storage};
+use crate::storage::Storage;
+use crate::types::pager::{Incident, IncidentEvent, PhonePage};
+use crate::types::{Fact, Principal};
 
 fn sent_at(page: &PhonePage) -> Millis {
     Millis(page.expires.0.saturating_sub(PHONE_PAGE_MILLIS))

@@ -5,13 +5,14 @@
 
 use std::collections::BTreeSet;
 
+use crate::core::context::ApplyContext;
+use crate::grammar::Millis;
 use crate::limits::KNOWN_ALERTS_MAX;
 use crate::pager::incidents::records;
 use crate::pager::incidents::tracking::store_alerts;
-use crate::rules::context::ApplyContext;
-use crate::{
-    Alert, AlertIdentity, AlertList, AlertTracking, Incident, IncidentEvent, MessageId, Millis, Room, Storage,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Alert, AlertIdentity, AlertList, AlertTracking, Incident, IncidentEvent};
+use crate::types::{MessageId, Room};
 
 /// Takes the alerts of a trigger that has just opened or repeated an incident. The newest of them `began` then, by the monitor's clock.
 pub(crate) fn receive<S: Storage>(

@@ -12,17 +12,21 @@
 //! placed by [`super::hook_order`].
 
 use super::hook_order::Order;
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::outcome::Outcome;
+use crate::core::programs::{PAGING, room_for};
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::limits::ORDERED_ALERTS_MAX;
 use crate::pager::arguments::{AlertText, IncidentSelector, JobAction};
 use crate::pager::incidents::records::{alert_id, hash_text};
-use crate::pager::intake::arrival::{PRECISION_MILLIS, as_of_entry, is_in_future};
 use crate::pager::request::PagingRequest;
-use crate::requests::integrations::access::{PAGING, room_for};
-use crate::rules::context::{ApplyContext, OrRefused};
-use crate::{
-    AlertArrivals, AlertId, Arrival, Dedup, Feature, Incident, IncidentRecord, JobName, MessageId, Millis, Outcome,
-    Principal, ResolveCopy, Room, Storage, TriggerResult,
+use crate::storage::Storage;
+use crate::types::pager::arrival::{PRECISION_MILLIS, as_of_entry, is_in_future};
+use crate::types::pager::{
+    AlertArrivals, AlertId, Arrival, Dedup, Incident, IncidentRecord, JobName, ResolveCopy, TriggerResult,
 };
+use crate::types::{MessageId, Principal, Room};
 
 /// What the web port knows about the time of a request.
 #[derive(Clone, Copy, Default)]

@@ -1,9 +1,11 @@
 //! Every page starts the same pause, which holds back all others.
 
+use crate::core::context::ApplyContext;
 use crate::limits::RECENT_PAGES_MAX;
 use crate::pager::incidents::steps::{begin_next_step, triggered_at};
-use crate::rules::context::ApplyContext;
-use crate::{AccountId, IncidentEvent, Room, RoomPaging, Step, Storage};
+use crate::storage::Storage;
+use crate::types::pager::{IncidentEvent, RoomPaging, Step};
+use crate::types::{AccountId, Room};
 
 /// Ends steps that have paged an account, or nobody, as entries before format 16 do.
 pub(crate) fn end_without_result<S: Storage>(

@@ -1,15 +1,19 @@
 //! Recognises the copies of a monitor's notification by their fingerprints.
 
-use super::alert_groups;
-use super::arrival_order::{self, Timing};
+use super::arrival_order::Timing;
+use super::{alert_groups, arrival_order};
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::outcome::Outcome;
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::limits::SEEN_NOTIFICATIONS_MAX;
+use crate::pager::arguments::IncidentSelector;
 use crate::pager::incidents::records;
-use crate::pager::intake::monitors::MonitorDetails;
-use crate::rules::context::{ApplyContext, OrRefused};
-use crate::{
-    AccountId, Dedup, Feature, IncidentRecord, IncidentSelector, Millis, MonitorRequest, Outcome, PagingRequest,
-    Principal, Storage,
-};
+use crate::pager::intake::monitors::{MonitorDetails, MonitorRequest};
+use crate::pager::request::PagingRequest;
+use crate::storage::Storage;
+use crate::types::pager::{Dedup, IncidentRecord};
+use crate::types::{AccountId, Principal};
 
 /// For how long a repeated notification counts as a copy, and not as a reminder.
 const COPY_MILLIS: u64 = 60 * 60 * 1_000;

@@ -5,8 +5,9 @@
 //! decides. A resolve is then taken for a copy if another host has lately received it more often. A trigger never is, because it may be
 //! the only report of a new outage.
 
+use crate::grammar::Millis;
 use crate::limits::RESOLVE_COPIES_MAX;
-use crate::{HookHistory, Millis, ResolveCopy};
+use crate::types::pager::{HookHistory, ResolveCopy};
 
 /// For how long a resolve keeps older triggers from paging. That bounds the harm of a sender whose clock was wrong.
 const ENDED_MILLIS: u64 = 60 * 60 * 1_000;

@@ -6,8 +6,7 @@
 
 pub(super) mod alert_groups;
 pub(super) mod arrival_order;
-pub(super) mod arrivals;
 pub(super) mod bundling;
-pub(super) mod copies;
+mod copies;
 mod hook_order;
 pub(super) mod snoozes;

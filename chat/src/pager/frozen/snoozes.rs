@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use crate::core::context::ApplyContext;
+use crate::grammar::Millis;
 use crate::pager::incidents::snoozes::{SnoozeResult, Target};
 use crate::pager::incidents::tracking;
-use crate::rules::context::ApplyContext;
-use crate::{AlertTracking, MessageId, Millis, Snooze, Storage};
+use crate::storage::Storage;
+use crate::types::MessageId;
+use crate::types::pager::{AlertTracking, Snooze};
 
 pub(crate) fn set<S: Storage>(
     storage: &mut S,

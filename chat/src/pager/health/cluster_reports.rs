@@ -2,20 +2,21 @@
 
 use std::fmt;
 
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::features::Feature;
 use crate::grammar::code::tokens;
-use crate::grammar::number;
+use crate::grammar::{Millis, number, split_field};
 use crate::pager::arguments::AlertText;
 use crate::pager::incidents::events::register_room;
-use crate::pager::incidents::interruptions;
-use crate::pager::incidents::lifecycle::{self, Origin, TriggerPlan};
+use crate::pager::incidents::lifecycle::{Origin, TriggerPlan};
 use crate::pager::incidents::records::alert_id;
+use crate::pager::incidents::{interruptions, lifecycle};
 use crate::pager::intake::monitors::MonitorDetails;
-use crate::rules::context::{ApplyContext, OrRefused};
+use crate::pager::intake::outages::Novelty;
 use crate::storage::encoding::encode_fields;
-use crate::{
-    AccountId, Alert, AlertList, Dedup, Feature, Incident, IncidentRecord, Mentions, Millis, Name, Novelty, Room, Row,
-    Severity, Storage, Text, split_field,
-};
+use crate::storage::{Row, Storage};
+use crate::types::pager::{Alert, AlertList, Dedup, Incident, IncidentRecord, Severity};
+use crate::types::{AccountId, Mentions, Name, Room, Text};
 
 /// Each subject has its own incident, so that an answer to one does not cover the other.
 const MARGIN_KEY: &str = "lost-replica";

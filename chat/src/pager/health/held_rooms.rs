@@ -1,6 +1,9 @@
 //! Describes for `status` where pages are held. Holds are intended, and so are no problems.
 
-use crate::{AccountId, Hold, HoldReason, HoursFor, Name, Room, Storage};
+use crate::pager::schedule::held::HoursFor;
+use crate::storage::Storage;
+use crate::types::pager::{Hold, HoldReason};
+use crate::types::{AccountId, Name, Room};
 
 /// Holds outside `oncall.rooms` are looked for in this many rooms.
 const HELD_ROOMS_MAX: usize = 100;

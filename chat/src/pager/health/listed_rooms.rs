@@ -1,8 +1,10 @@
 //! Remembers which rooms have been in `oncall.rooms`, so that a cluster notices when its config has lost them.
 
+use crate::features::Feature;
 use crate::storage::encoding::encode_fields;
 use crate::storage::rows::CLUSTER;
-use crate::{AccountId, Feature, Row, Storage};
+use crate::storage::{Row, Storage};
+use crate::types::AccountId;
 
 #[derive(Default)]
 pub(crate) struct ListedRooms {

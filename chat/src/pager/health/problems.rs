@@ -2,10 +2,13 @@
 
 use std::fmt;
 
+use crate::grammar::Millis;
 use crate::limits::INCIDENTS_MAX;
 use crate::pager::intake::job_heartbeats;
 use crate::pager::schedule::held::Holding;
-use crate::{AccountId, IncidentRecord, MessageId, Millis, Name, PageResult, Storage, Timer};
+use crate::storage::Storage;
+use crate::types::pager::{IncidentRecord, PageResult, Timer};
+use crate::types::{AccountId, MessageId, Name};
 
 /// A timer is overdue this long after its deadline and any pause for bundling. That allows for a command that hangs on one replica.
 const OVERDUE_MILLIS: u64 = 60_000;

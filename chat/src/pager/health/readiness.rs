@@ -3,14 +3,16 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::listed_rooms::{self, ListedRooms};
-use super::problems::{self, PagingProblem};
+use super::listed_rooms::ListedRooms;
+use super::problems::PagingProblem;
+use super::{listed_rooms, problems};
+use crate::grammar::Millis;
 use crate::pager::phones::test_requests::{TestRequest, last_request};
 use crate::pager::schedule::held::Holding;
 use crate::pager::schedule::room_schedule::{Schedule, everyone, schedule};
-use crate::{
-    AccountId, ContactMethod, ContactState, Incident, IntegrationFilter, KeyPurpose, Millis, Name, Room, Storage,
-};
+use crate::storage::{IntegrationFilter, Storage};
+use crate::types::pager::{ContactMethod, ContactState, Incident};
+use crate::types::{AccountId, KeyPurpose, Name, Room};
 
 /// One listed room.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,7 +60,7 @@ pub struct PagedPerson {
 pub struct PagedPhone {
     /// Its service.
     pub method: ContactMethod,
-    /// Its [`crate::Contact::proven_at`].
+    /// Its [`crate::pager::Contact::proven_at`].
     pub proven_at: u64,
     /// Whether it listens at an ntfy server that is not in use any more.
     pub is_left_behind: bool,

@@ -11,25 +11,27 @@ use std::fmt::{self, Write};
 use super::details::{HandOver, TimelineDetails};
 use super::events::named_member;
 use super::{lifecycle, records, snoozes};
-use crate::grammar::number;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::features::Feature;
+use crate::grammar::numbers::{ACKNOWLEDGE, ESCALATE};
+use crate::grammar::{ErrCode, OkLine, Refusal, number};
 use crate::limits::{INCIDENT_IDS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, SNOOZE_MILLIS_MAX};
 use crate::pager::arguments::IncidentSelector;
 use crate::pager::fields::{NO_INCIDENT, TOO_SHORT};
-use crate::requests::numbers::{ACKNOWLEDGE, ESCALATE};
-use crate::rules::command::parse_ids;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, ErrCode, Feature, IncidentEvent, MessageId, MessageIds, Name, OkLine, Outcome, Principal, Quota,
-    Refusal, Room, Storage, TimeSpan,
-};
+use crate::storage::Storage;
+use crate::types::message::parse_ids;
+use crate::types::pager::{IncidentEvent, TimeSpan};
+use crate::types::{AccountId, MessageId, MessageIds, Name, Principal, Room};
 
 /// A member's answer to incidents.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IncidentAnswer {
     /// Acknowledges these incidents, and later ones of their alerts, for this long. `None` lets later ones page again.
     Snooze(MessageIds, Option<TimeSpan>),
-    /// Acknowledges these incidents, but no alert that has joined them after this [`crate::PageSummary::as_of`].
+    /// Acknowledges these incidents, but no alert that has joined them after this [`crate::pager::PageSummary::as_of`].
     Seen(MessageIds, u64),
     /// Pages this member now. Unless the member answers, the incident then returns to the on-call order.
     HandOver(MessageId, Name),

@@ -1,11 +1,12 @@
 //! Keeps the [`IncidentArchive`] of each incident.
 
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
+use crate::grammar::{EventDetail, MessageEvent};
 use crate::limits::{ARCHIVED_EVENTS_MAX, ARCHIVED_EVENTS_OF_ANY_KIND};
-use crate::rules::context::ApplyContext;
-use crate::{
-    EventDetail, Fact, Feature, IncidentArchive, IncidentEvent, MessageEvent, MessageId, Name, Severity, Storage,
-    Urgency,
-};
+use crate::storage::Storage;
+use crate::types::pager::{IncidentArchive, IncidentEvent, Severity, Urgency};
+use crate::types::{Fact, MessageId, Name};
 
 pub(crate) fn open<S: Storage>(storage: &mut S, id: MessageId) -> Result<(), S::Error> {
     if !storage.has_feature(Feature::IncidentArchives) {

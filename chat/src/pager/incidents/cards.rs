@@ -5,12 +5,12 @@ use std::cmp::Reverse;
 use bytes::{Bytes, BytesMut};
 
 use super::snoozes;
+use crate::grammar::DataLine;
 use crate::pager::notices::is_program;
 use crate::pager::schedule::held::Holding;
-use crate::{
-    AccountId, Alert, AlertList, AlertTracking, DataLine, Incident, IncidentEvent, MessageId, Name, Severity, Storage,
-    Urgency,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Alert, AlertList, AlertTracking, Incident, IncidentEvent, Severity, Urgency};
+use crate::types::{AccountId, MessageId, Name};
 
 const HANDOFF_INCIDENTS_MAX: usize = 3;
 

@@ -6,9 +6,13 @@
 use std::collections::BTreeSet;
 
 use super::records::hash_text;
+use crate::grammar::Millis;
 use crate::limits::KNOWN_ALERTS_MAX;
+use crate::pager::intake::outages::Novelty;
+use crate::storage::Row;
 use crate::storage::encoding::encode_fields;
-use crate::{AlertIdentity, AlertList, MessageId, Millis, Novelty, Row, Severity, Snooze, Timer, Urgency};
+use crate::types::MessageId;
+use crate::types::pager::{AlertIdentity, AlertList, Severity, Snooze, Timer, Urgency};
 
 /// How long the page for an [echo](Novelty::Echo) waits. The third peer of Alertmanager sends 30 seconds after the first, and a dead
 /// host adds the recipe's ten.

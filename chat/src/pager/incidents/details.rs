@@ -1,7 +1,10 @@
 //! What an incident's events do not say: which were snoozes or hand-overs, and when it stopped being held.
 
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Feature, MessageId, Millis, Row, Storage};
+use crate::storage::{Row, Storage};
+use crate::types::{AccountId, MessageId};
 
 /// The number of snoozes, and of hand-overs, that an incident keeps.
 const DETAILS_MAX: usize = 100;

@@ -1,12 +1,13 @@
 //! What all on-call rules share: the events of incidents, and waking the leader's pager.
 
 use super::archives;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::grammar::{ErrCode, EventDetail, MessageEvent, PageFields};
 use crate::limits::INCIDENT_EVENTS_MAX;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    AccountId, ConversationEvent, Effect, ErrCode, EventDetail, EventKind, Fact, Incident, IncidentEvent, MessageEvent,
-    MessageId, Name, PageFields, PageResult, Room, RoomPaging, Storage, TimeSpan, Timer,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Incident, IncidentEvent, PageResult, RoomPaging, TimeSpan, Timer};
+use crate::types::{AccountId, ConversationEvent, EventKind, Fact, MessageId, Name, Room};
 
 impl From<IncidentEvent> for EventKind {
     fn from(event: IncidentEvent) -> Self {
@@ -42,7 +43,7 @@ impl ApplyContext<'_> {
     }
 
     /// Tells the leader's pager that a timer of the room is due in `millis`.
-    pub(in crate::pager) fn announce_timer(&mut self, room: AccountId, millis: u64) {
+    pub(crate) fn announce_timer(&mut self, room: AccountId, millis: u64) {
         self.effects.push(Effect::PagingTimer { at: MessageId(self.index), room, timer: self.timer(millis) });
     }
 

@@ -3,15 +3,17 @@
 //! A higher severity interrupts at once, and anything else at most once in each `escalate`. Until then it is *pending*: the
 //! acknowledgement expires when that time is over.
 
-use super::coverage::{Addition, Coverage, ECHO_WAIT_MILLIS, Observation};
-use super::repeats;
-use super::tracking::{self, store_alerts};
-use crate::pager::schedule::held::{self, Holding};
+use super::coverage::{Addition, Coverage, ECHO_WAIT_MILLIS, Observation, Rating};
+use super::tracking::store_alerts;
+use super::{repeats, tracking};
+use crate::core::context::ApplyContext;
+use crate::pager::intake::outages::Novelty;
+use crate::pager::schedule::held;
+use crate::pager::schedule::held::Holding;
 use crate::pager::{conversions, departures, recovery};
-use crate::rules::context::ApplyContext;
-use crate::{
-    AccountId, AlertIdentity, AlertTracking, Incident, IncidentEvent, MessageId, Name, Novelty, Rating, Room, Storage,
-};
+use crate::storage::Storage;
+use crate::types::pager::{AlertIdentity, AlertTracking, Incident, IncidentEvent};
+use crate::types::{AccountId, MessageId, Name, Room};
 
 /// Returns the coverage of an incident, without the snoozes of those who have since left the room or been suspended.
 pub(crate) fn read_coverage<S: Storage>(storage: &S, room: AccountId, id: MessageId) -> Result<Coverage, S::Error> {

@@ -3,19 +3,23 @@
 use super::details::TimelineDetails;
 use super::events::{named_member, register_room};
 use super::{archives, interruptions, records, retention, snoozes, tracking, whole_rooms};
+use crate::core::access::has_blocked;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::followers;
+use crate::core::membership::room_and_membership;
+use crate::core::message_extras::MessageExtras;
+use crate::core::outcome::Outcome;
+use crate::core::programs::{PAGING, room_for};
+use crate::features::Feature;
+use crate::grammar::ErrCode;
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
 use crate::pager::arguments::{AlertText, IncidentSelector};
 use crate::pager::notices::register_monitor;
 use crate::pager::{calls, conversions, frozen};
-use crate::requests::choices::has_blocked;
-use crate::requests::integrations::access::{PAGING, room_for};
-use crate::requests::rooms::membership::room_and_membership;
-use crate::requests::threads::followers;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    AccountId, Dedup, Effect, ErrCode, EventKind, Fact, Feature, Incident, IncidentEvent, JobName, MessageExtras,
-    MessageId, Name, Outcome, Principal, Room, Storage, Text, TimeSpan, Timer, TriggerResult,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Dedup, Incident, IncidentEvent, JobName, TimeSpan, Timer, TriggerResult};
+use crate::types::{AccountId, EventKind, Fact, MessageId, Name, Principal, Room, Text};
 
 /// What a trigger is going to do.
 pub(crate) enum TriggerPlan {
@@ -241,7 +245,7 @@ fn select<S: Storage>(
 }
 
 /// Stops the steps of the selected incidents for `duration`, or else for the room's `ack_timeout`. If the person answers a page, `seen` is
-/// its [`crate::PhonePage::as_of`].
+/// its [`crate::pager::PhonePage::as_of`].
 pub(crate) fn acknowledge<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,

@@ -5,12 +5,14 @@ use std::collections::BinaryHeap;
 
 use bytes::{Bytes, BytesMut};
 
+use crate::core::context::OrRefused;
+use crate::core::membership::room_and_membership;
+use crate::grammar::{Acknowledgement, DataLine, PageFields};
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX, PAGE_TEXT_CHARS_MAX};
-use crate::requests::rooms::membership::room_and_membership;
-use crate::rules::context::OrRefused;
-use crate::{
-    AccountId, Acknowledgement, DataLine, Fact, Incident, IncidentScope, MessageId, Name, PageFields, Storage, Text,
-};
+use crate::pager::arguments::IncidentScope;
+use crate::storage::Storage;
+use crate::types::pager::Incident;
+use crate::types::{AccountId, Fact, MessageId, Name, Text};
 
 /// Returns the oldest unresolved incidents in a scope, all overflow incidents, and those that name the account during a hold.
 pub(crate) fn ids<S: Storage>(storage: &S, account: AccountId, scope: &IncidentScope) -> OrRefused<Vec<MessageId>, S> {

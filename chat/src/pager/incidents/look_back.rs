@@ -5,15 +5,16 @@ use bytes::{Bytes, BytesMut};
 use super::details::TimelineDetails;
 use super::lifecycle::room_of_incident;
 use super::listing::beginning;
+use crate::core::context::OrRefused;
+use crate::core::membership::room_and_membership;
+use crate::grammar::{DataLine, Millis, PageFields};
 use crate::limits::{INCIDENT_EVENTS_MAX, QUERY_FACTS_MAX, QUERY_PAGE_MESSAGES};
-use crate::pager::intake::alert::recurring_name;
+use crate::pager::arguments::LookBack;
 use crate::pager::schedule::duty_records::held_millis;
-use crate::requests::rooms::membership::room_and_membership;
-use crate::rules::context::OrRefused;
-use crate::{
-    AccountId, DataLine, Fact, Facts, IncidentEvent, IncidentPosition, LookBack, MessageId, Millis, Name, PageFields,
-    PageResult, Severity, Storage,
-};
+use crate::storage::Storage;
+use crate::types::pager::alert::recurring_name;
+use crate::types::pager::{IncidentEvent, IncidentPosition, PageResult, Severity};
+use crate::types::{AccountId, Fact, Facts, MessageId, Name};
 
 /// The answer to a [`LookBack`].
 #[expect(missing_docs, reason = "the comment of each variant names its fields")]

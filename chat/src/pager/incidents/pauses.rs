@@ -3,10 +3,13 @@
 //! Each page starts a *pause*, in which the room's further incidents for that person are bundled. [`BundlingPause::holds_until`] decides.
 //! [`super::repeats`] applies the rule to an incident that has already paged.
 
+use crate::core::context::ApplyContext;
+use crate::grammar::Millis;
 use crate::limits::RECENT_PAGES_MAX;
-use crate::rules::context::ApplyContext;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Encoding, Millis, RoomPaging, Row, Storage, Urgency};
+use crate::storage::{Encoding, Row, Storage};
+use crate::types::AccountId;
+use crate::types::pager::{RoomPaging, Urgency};
 
 /// The longest pause after a page that has failed, and between two test pages.
 pub const SHORT_PAUSE_MILLIS: u64 = 10_000;

@@ -3,10 +3,14 @@
 use std::fmt::Write as _;
 
 use super::snoozes;
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
 use crate::fnv::Fnv1a;
+use crate::grammar::Millis;
 use crate::limits::{RESOLVED_RECORDS_MAX, ROUND_ACCOUNTS_MAX};
-use crate::rules::context::ApplyContext;
-use crate::{AccountId, AlertId, Feature, Flapping, Incident, IncidentRecord, MessageId, Millis, Storage};
+use crate::storage::Storage;
+use crate::types::pager::{AlertId, Flapping, Incident, IncidentRecord};
+use crate::types::{AccountId, MessageId};
 
 /// An alert escalates across its incidents from this many unanswered ones in a row.
 const FLAPPING_INCIDENTS: u64 = 3;

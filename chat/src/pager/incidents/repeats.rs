@@ -3,9 +3,13 @@
 //! Its last step is taken back, and so is *repeated*. The following step stays due when it was.
 
 use super::archives;
-use crate::rules::context::ApplyContext;
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Feature, Incident, MessageId, Millis, Row, Storage, Urgency};
+use crate::storage::{Row, Storage};
+use crate::types::pager::{Incident, Urgency};
+use crate::types::{AccountId, MessageId};
 
 struct PagedFor {
     urgency: Urgency,

@@ -1,7 +1,10 @@
 //! Keeps the message of an unresolved incident beyond the retention, because removing it would end its paging.
 
+use crate::features::Feature;
 use crate::storage::encoding::encode_fields;
-use crate::{Delivery, Feature, IdRange, Incident, MessageId, Row, Storage};
+use crate::storage::{Delivery, Row, Storage};
+use crate::types::pager::Incident;
+use crate::types::{IdRange, MessageId};
 
 /// The delivery that was taken out of the retention's queue.
 impl Row for Delivery {

@@ -6,17 +6,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::coverage::{Coverage, FlapSnooze};
 use super::interruptions::read_coverage;
 use super::steps::incident_at;
 use super::{records, tracking};
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
+use crate::grammar::{Millis, comma_separated, notice_time};
 use crate::limits::SNOOZE_MILLIS_MAX;
 use crate::pager::frozen;
 use crate::pager::intake::notifications::resolve_if_over;
-use crate::rules::context::ApplyContext;
-use crate::{
-    AccountId, Coverage, Feature, FlapSnooze, Incident, MessageId, Millis, Principal, Room, Snooze, Step, Storage,
-    TimeSpan, comma_separated, notice_time,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Incident, Snooze, Step, TimeSpan};
+use crate::types::{AccountId, MessageId, Principal, Room};
 
 /// An incident that a member has named.
 pub(crate) struct Target {

@@ -1,18 +1,20 @@
 //! The rules that end the steps of incidents, record the results of their pages, and start the following steps.
 
-use super::records::{self, advance_round};
-use super::{pauses, repeats};
+use super::pauses::BundlingPause;
+use super::records::advance_round;
+use super::{pauses, records, repeats};
+use crate::core::context::ApplyContext;
 use crate::limits::INCIDENT_STEPS_MAX;
 use crate::pager::health::listed_rooms;
 use crate::pager::intake::notifications::resolve_if_over;
 use crate::pager::schedule::duty_records;
 use crate::pager::schedule::held::Holding;
 use crate::pager::{calls, frozen};
-use crate::rules::context::ApplyContext;
-use crate::{
-    AccountId, BundlingPause, Incident, IncidentEvent, IncidentRecord, PageResult, PagingCondition, Room, RoomPaging,
-    Step, Storage, Timer, Urgency,
+use crate::storage::Storage;
+use crate::types::pager::{
+    Incident, IncidentEvent, IncidentRecord, PageResult, PagingCondition, RoomPaging, Step, Timer, Urgency,
 };
+use crate::types::{AccountId, Room};
 
 /// What the leader knows about a page that has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,9 +2,14 @@
 
 use std::cmp::Reverse;
 
+use super::coverage::Rating;
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::limits::{STORED_ALERTS_BYTES_MAX, STORED_ALERTS_MAX};
 use crate::pager::conversions;
-use crate::{Alert, AlertIdentity, AlertList, AlertTracking, Feature, Incident, MessageId, Millis, Rating, Storage};
+use crate::storage::Storage;
+use crate::types::MessageId;
+use crate::types::pager::{Alert, AlertIdentity, AlertList, AlertTracking, Incident};
 
 /// The number of new alerts that are marked as such.
 const NEWS_MAX: usize = STORED_ALERTS_MAX - 1;

@@ -1,10 +1,15 @@
 //! Acknowledges all incidents of a room. That can take several entries, between which the writes of other users are applied.
 
 use super::lifecycle;
-use crate::requests::rooms::membership::room_and_membership;
-use crate::rules::context::{ApplyContext, OrRefused};
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::membership::room_and_membership;
+use crate::core::outcome::Outcome;
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Feature, Millis, Name, Outcome, Principal, Row, Storage, TimeSpan};
+use crate::storage::{Row, Storage};
+use crate::types::pager::TimeSpan;
+use crate::types::{AccountId, Name, Principal};
 
 /// Each replica can have one such entry in flight, so another write may wait for several of them.
 const INCIDENTS_PER_ENTRY: usize = 40;

@@ -1,18 +1,21 @@
 //! The rules of job heartbeats: reports, failures and misses.
 
 use super::monitors::MonitorDetails;
+use super::outages::Novelty;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::programs::{PAGING, has_key, room_for};
+use crate::features::Feature;
+use crate::grammar::{ErrCode, Millis};
 use crate::limits::JOB_HEARTBEATS_MAX;
 use crate::pager::arguments::{AlertText, JobAction};
 use crate::pager::incidents::events::register_room;
-use crate::pager::incidents::lifecycle::{self, Origin};
-use crate::pager::incidents::{archives, interruptions};
+use crate::pager::incidents::lifecycle::Origin;
+use crate::pager::incidents::{archives, interruptions, lifecycle};
 use crate::pager::notices::register_monitor;
-use crate::requests::integrations::access::{PAGING, has_key, room_for};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    ErrCode, Feature, Incident, JobHeartbeat, JobName, Mentions, Millis, Name, Novelty, Outcome, Principal, Room,
-    Storage, Text, TimeSpan, Timer, Urgency,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Incident, JobHeartbeat, JobName, TimeSpan, Timer, Urgency};
+use crate::types::{Mentions, Name, Principal, Room, Text};
 
 /// The timeout of a heartbeat whose first report names none. It gives a daily job an hour of slack.
 const DEFAULT_TIMEOUT: &str = "25h";

@@ -12,20 +12,23 @@
 use std::fmt::{self, Write};
 
 use super::notifications;
-use crate::grammar::number;
+use super::outages::Novelty;
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::outcome::Outcome;
+use crate::core::programs::{PAGING, room_for};
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::features::Feature;
+use crate::grammar::{ErrCode, Millis, OkLine, Refusal, number, split_field};
 use crate::limits::MESSAGE_ID_MAX;
 use crate::pager::arguments::JobAction;
-use crate::pager::conversions;
 use crate::pager::fields::{OrEmpty, optional};
-use crate::pager::notices;
+use crate::pager::incidents::coverage::{Observation, Rating};
 use crate::pager::request::PagingRequest;
-use crate::requests::integrations::access::{PAGING, room_for};
-use crate::rules::context::{ApplyContext, OrRefused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, AlertList, Arrival, ErrCode, Feature, Incident, Millis, Name, Novelty, Observation, OkLine, Outcome,
-    Principal, Quota, Rating, Refusal, Severity, Storage, TimeSpan, split_field,
-};
+use crate::pager::{conversions, notices};
+use crate::storage::Storage;
+use crate::types::pager::{AlertList, Arrival, Incident, Severity, TimeSpan};
+use crate::types::{AccountId, Name, Principal};
 
 /// The op of a [`MonitorRequest`].
 pub(crate) const MONITOR: &str = "monitor";

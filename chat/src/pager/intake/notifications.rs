@@ -1,19 +1,25 @@
 //! Carries out what [rule 1](super::outages) decides about a request.
 
-use super::arrival::as_of_entry;
 use super::monitors::{MonitorDetails, MonitorRequest};
 use super::outages::{Decision, KeyHistory, Latest, Notification, Novelty, Original, Says, SenderKind, Statement};
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::outcome::Outcome;
+use crate::core::programs::{PAGING, room_for};
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::limits::ORDERED_ALERTS_MAX;
+use crate::pager::arguments::{IncidentSelector, JobAction};
 use crate::pager::conversions;
-use crate::pager::incidents::interruptions;
-use crate::pager::incidents::records::{self, alert_id, hash_text};
+use crate::pager::incidents::records::{alert_id, hash_text};
+use crate::pager::incidents::{interruptions, records};
+use crate::pager::request::PagingRequest;
 use crate::pager::schedule::held::Holding;
-use crate::requests::integrations::access::{PAGING, room_for};
-use crate::rules::context::{ApplyContext, OrRefused};
-use crate::{
-    AccountId, AlertId, AlertList, Dedup, Feature, Incident, IncidentRecord, IncidentSelector, JobAction, JobHeartbeat,
-    JobName, MessageId, Millis, Outcome, PagingRequest, Principal, Room, Storage, Timer, TriggerResult,
+use crate::storage::Storage;
+use crate::types::pager::arrival::as_of_entry;
+use crate::types::pager::{
+    AlertId, AlertList, Dedup, Incident, IncidentRecord, JobHeartbeat, JobName, Timer, TriggerResult,
 };
+use crate::types::{AccountId, MessageId, Principal, Room};
 
 /// For how long a revocable recovery postpones pages. Alertmanager repeats a failed notification more often.
 const POSTPONE_MILLIS: u64 = 60_000;

@@ -26,10 +26,13 @@
 
 use std::cmp::Ordering;
 
-use super::arrival::{LATE_MILLIS, PRECISION_MILLIS, is_in_future};
+use crate::grammar::Millis;
 use crate::limits::{RESOLVE_COPIES_MAX, SEEN_NOTIFICATIONS_MAX};
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, AlertId, Arrival, Encoding, MessageId, Millis, Row, TriggerResult};
+use crate::storage::{Encoding, Row};
+use crate::types::pager::arrival::{LATE_MILLIS, PRECISION_MILLIS, is_in_future};
+use crate::types::pager::{AlertId, Arrival, TriggerResult};
+use crate::types::{AccountId, MessageId};
 
 /// For how long a repeated trigger is a copy, and a recovery's time outdates triggers.
 const MEMORY_MILLIS: u64 = 60 * 60 * 1_000;

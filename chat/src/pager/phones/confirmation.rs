@@ -1,13 +1,13 @@
 //! Checks that a page is still needed, and reads its content and its recipient.
 
-use super::page_summary::{self, PageSummary};
+use super::page_summary;
+use super::page_summary::PageSummary;
 use crate::pager::incidents::listing::beginning;
 use crate::pager::incidents::repeats;
 use crate::pager::schedule::held::Holding;
-use crate::{
-    AccountId, Contact, Fact, Incident, MessageId, Name, PageResult, PhoneKey, PushKey, ServiceFailure, Step, Storage,
-    Subscribed, Subscription,
-};
+use crate::storage::{Storage, Subscribed};
+use crate::types::pager::{Contact, Incident, PageResult, PhoneKey, ServiceFailure, Step};
+use crate::types::{AccountId, Fact, MessageId, Name, PushKey, Subscription};
 
 /// The content and the recipient of a page that is still needed. It is read just before the page is sent.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,54 +9,18 @@
 
 use std::fmt::{self, Write};
 
-use crate::grammar::number;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::{ErrCode, Hex, Millis, OkLine, Refusal, number, numbers};
 use crate::limits::{ACCOUNT_TEST_PAGES_MAX, MEMBER_TEST_PAGES_MAX, OTHER_TEST_PAGES_MAX, PHONE_PAGE_MILLIS};
-use crate::pager::fields::fields;
 use crate::pager::notices::Loss;
-use crate::requests::arguments::BadArguments;
-use crate::requests::{Op, OpKind, ReplyShape, Request, numbers};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    Contact, ContactMethod, ContactState, Contacts, ErrCode, Hex, Millis, Name, OkLine, Outcome, PasswordFingerprint,
-    PhoneKey, PhoneLedger, Principal, Quota, Refusal, ServiceId, Storage, SubscriptionId,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Contact, ContactMethod, ContactState, Contacts, PhoneKey, PhoneLedger, ServiceId};
+use crate::types::{Name, PasswordFingerprint, Principal, SubscriptionId};
 
 const DAY_MILLIS: u64 = 24 * 60 * 60 * 1_000;
-
-pub(crate) const CONTACT: Op = Op {
-    name: "contact",
-    needs_login: true,
-    kind: |args| if matches!(args, "" | "qr") || args.starts_with('#') { OpKind::Read } else { OpKind::Unkeyed },
-    help: "contact[|#room]: your phones, or who has one; contact|ntfy or contact|pushover|key: adds one; contact|action|method: test, \
-           confirm or remove; contact|#room|verdict: whether it can page; contact|qr: your ntfy topic as a QR code",
-    examples: &["contact", "contact|#ops|verdict", "contact|test|ntfy"],
-    reply: ReplyShape::Pages(&["service", "contact", "reach", "reach_tested", "finding", "qr"]),
-    read: |args| parse(args).map(Request::Contact),
-};
-
-/// No error quotes an argument, because it may be a key.
-fn parse(args: &str) -> Result<ContactRequest, BadArguments> {
-    let malformed = |mistake: &str| BadArguments::Malformed(mistake.to_owned());
-    let method =
-        |word| ContactMethod::from_token(word).ok_or_else(|| malformed("the method is not ntfy, pushover or push"));
-    Ok(match fields(args)? {
-        [room, "verdict"] if room.starts_with('#') => ContactRequest::Verdict(Name::fold_room(room)?),
-        ["", ""] => ContactRequest::List,
-        [room, ""] if room.starts_with('#') => ContactRequest::Reach(Name::fold_room(room)?),
-        ["ntfy", ""] => ContactRequest::AddNtfy,
-        ["ntfy", _] => return Err(malformed("the server chooses the topic")),
-        ["pushover", key] => ContactRequest::AddPushover(
-            ServiceId::pushover_key(key).ok_or_else(|| malformed("a Pushover user key has 30 letters and digits"))?,
-        ),
-        ["remove", word] => ContactRequest::Remove(method(word)?),
-        ["confirm", word] => ContactRequest::Confirm(method(word)?),
-        ["test", word] => ContactRequest::Test(method(word)?),
-        ["qr", ""] => ContactRequest::Qr,
-        ["tested", ""] => ContactRequest::Tested,
-        _ => return Err(malformed("the action is not ntfy, pushover, test, confirm or remove")),
-    })
-}
 
 /// The forms of the `contact` request.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,7 +3,9 @@
 use crate::pager::incidents::cards;
 use crate::pager::schedule::handoffs::OPEN_INCIDENTS;
 use crate::pager::schedule::rosters::is_available;
-use crate::{AccountId, Duty, MessageId, Storage, Text, shorten};
+use crate::storage::Storage;
+use crate::types::pager::{Duty, shorten};
+use crate::types::{AccountId, MessageId, Text};
 
 const TITLE_BYTES_MAX: usize = 80;
 

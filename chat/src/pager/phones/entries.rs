@@ -11,12 +11,14 @@
 use std::fmt::{self, Write};
 
 use super::taps;
-use crate::grammar::number;
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::outcome::Outcome;
+use crate::features::Feature;
+use crate::grammar::{Millis, number};
 use crate::limits::{INCIDENTS_MAX, MESSAGE_ID_MAX, RINGING_PAGES_MAX};
-use crate::rules::context::{ApplyContext, OrRefused};
-use crate::{
-    AccountId, Feature, MessageId, Millis, NtfyServer, Outcome, PageRecord, PhonePage, RingingPage, ServiceId, Storage,
-};
+use crate::storage::Storage;
+use crate::types::pager::{NtfyServer, PageRecord, PhonePage, RingingPage, ServiceId};
+use crate::types::{AccountId, MessageId};
 
 /// What a replica records about a page to a phone.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,7 +3,9 @@
 use super::waiting;
 use crate::pager::incidents::cards::{Card, CardAlerts};
 use crate::pager::incidents::details::TimelineDetails;
-use crate::{AccountId, AlertList, Incident, MessageId, Name, Severity, Step, Storage, Urgency, shorten};
+use crate::storage::Storage;
+use crate::types::pager::{AlertList, Incident, Severity, Step, Urgency, shorten};
+use crate::types::{AccountId, MessageId, Name};
 
 /// The maximum length of a title in the list.
 const LINE_TITLE_BYTES_MAX: usize = 120;
@@ -30,7 +32,7 @@ pub struct PageSummary {
     /// How many other incidents have each severity. `None` stands for all further ones.
     pub counted: Vec<(Option<Severity>, usize)>,
     /// What is added if a replica sends the page alone. If that withholds the text, no incident is listed.
-    pub alone: Option<crate::LonePage>,
+    pub alone: Option<LonePage>,
     /// The index of the newest entry that has made an incident due, or brought it a new alert.
     pub as_of: u64,
     /// The urgency of the most urgent incident.
@@ -190,4 +192,16 @@ impl PageSummary {
             None => self.counted.push((severity.cloned(), 1)),
         }
     }
+}
+
+/// What a page that is sent alone has in addition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LonePage {
+    /// The names of the alerts that its tap covers, in ascending order.
+    pub names: Vec<MessageId>,
+}
+
+impl LonePage {
+    /// What every such page says.
+    pub const REMARK: &'static str = "This host cannot reach the others, and pages alone.";
 }

@@ -3,15 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::taps::{awaits_test, covered_incidents, recipient, waiting_incidents};
+use crate::core::context::OrRefused;
+use crate::core::membership::room_and_membership;
 use crate::pager::alone;
 use crate::pager::incidents::records::unanswered_flap;
 use crate::pager::schedule::room_schedule::{everyone, schedule};
-use crate::requests::rooms::membership::room_and_membership;
-use crate::rules::context::OrRefused;
-use crate::{
-    AccountId, Contact, ContactMethod, ContactState, HoldReason, Incident, Name, PhoneKey, PhonePage, RingingPage,
-    ServiceId, Storage, Subscribed,
+use crate::storage::{Storage, Subscribed};
+use crate::types::pager::{
+    Contact, ContactMethod, ContactState, HoldReason, Incident, PhoneKey, PhonePage, RingingPage, ServiceId,
 };
+use crate::types::{AccountId, Name};
 
 /// What is needed to list or to use an account's contacts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -5,15 +5,17 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::features::Feature;
+use crate::grammar::{ErrCode, Millis};
 use crate::limits::{ARCHIVED_EVENTS_MAX, INCIDENT_EVENTS_MAX, INCIDENTS_MAX, PAGE_RECORDS_MAX};
 use crate::pager::alone;
 use crate::pager::arguments::IncidentSelector;
 use crate::pager::incidents::{lifecycle, records};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    AccountId, Contact, ContactState, ErrCode, Fact, Feature, Incident, IncidentEvent, MessageId, Millis, Outcome,
-    PageRecord, PhonePage, Principal, Storage,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Contact, ContactState, Incident, IncidentEvent, PageRecord, PhonePage};
+use crate::types::{AccountId, Fact, MessageId, Principal};
 
 pub(crate) fn remember<S: Storage>(storage: &mut S, mut record: PageRecord, now: Millis) -> Result<(), S::Error> {
     if !storage.has_feature(Feature::PageRecords) || storage.room(record.room)?.is_none() {

@@ -1,9 +1,11 @@
 //! Asks a person to test their phone. The leader decides when, because that depends on time zones, and the state records that it has.
 
+use crate::core::context::ApplyContext;
+use crate::grammar::{Millis, notice_time};
 use crate::pager::schedule::rosters::is_available;
-use crate::rules::context::ApplyContext;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Millis, Room, Row, Storage, notice_time};
+use crate::storage::{Row, Storage};
+use crate::types::{AccountId, Room};
 
 /// A tap shows for this many days that a phone works.
 pub const TESTED_DAYS: u64 = 30;

@@ -7,7 +7,9 @@ use crate::limits::INCIDENTS_DURING_HOLD_MAX;
 use crate::pager::schedule::held::Holding;
 use crate::pager::schedule::room_schedule::{Schedule, everyone, schedule};
 use crate::pager::schedule::rosters::is_available;
-use crate::{AccountId, ContactMethod, Name, PageResult, Step, Storage};
+use crate::storage::Storage;
+use crate::types::pager::{ContactMethod, PageResult, Step};
+use crate::types::{AccountId, Name};
 
 /// What a room has to retry through one service.
 #[derive(Clone, Debug, PartialEq, Eq)]

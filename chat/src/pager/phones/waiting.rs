@@ -6,7 +6,9 @@
 use super::confirmation::latest_pages;
 use crate::pager::incidents::cards::Card;
 use crate::pager::schedule::held::Holding;
-use crate::{AccountId, Incident, Storage, Urgency};
+use crate::storage::Storage;
+use crate::types::AccountId;
+use crate::types::pager::{Incident, Urgency};
 
 /// Returns the account's unanswered incidents in the room that are not among the `due` ones of its page, and are no more urgent than that.
 pub(super) fn find<S: Storage>(

@@ -4,10 +4,14 @@
 //! a *backlog*, which the leader works through.
 
 use super::target_setting::is_target;
-use crate::rules::context::ApplyContext;
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
+use crate::grammar::notice_time;
 use crate::storage::encoding::encode_fields;
 use crate::storage::rows::CLUSTER;
-use crate::{Absence, AccountId, Feature, Row, Storage, notice_time};
+use crate::storage::{Row, Storage};
+use crate::types::AccountId;
+use crate::types::pager::Absence;
 
 /// The number of rooms that one entry looks at.
 pub(crate) const ROOMS_PER_ENTRY: usize = 50;

@@ -15,18 +15,20 @@ use super::absence_notices::AbsenceNotice;
 use super::entries::EntryOrigin;
 use super::rosters::scheduled_rooms;
 use super::rotations;
-use crate::grammar::number;
+use crate::core::access::require_admin;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::features::Feature;
+use crate::grammar::numbers::{ABSENCE, SCHEDULE, SWAP};
+use crate::grammar::{ErrCode, OkLine, Refusal, number};
 use crate::limits::{ABSENCES_MAX, OVERRIDES_MAX, PAGING_DURATION_MILLIS_MAX, ROTATION_NAMES_MAX};
 use crate::pager::arguments::{Period, Until};
 use crate::pager::fields::{OrEmpty, TOO_SHORT, optional, read_room};
-use crate::requests::admin::require_admin;
-use crate::requests::numbers::{ABSENCE, SCHEDULE, SWAP};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    Absence, ErrCode, Feature, FeedKey, Name, OkLine, Outcome, PasswordFingerprint, Principal, Quota, Refusal, Storage,
-    TicketHash,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Absence, FeedKey};
+use crate::types::{Name, PasswordFingerprint, Principal, TicketHash};
 
 /// A change of an absence lists each of the account's rooms. This is the default limit on them.
 const ABSENCE_ROWS: usize = 1_000;

@@ -1,7 +1,11 @@
 //! Records a room's handoffs, holds and pages as they happen, so that a later change of its schedule cannot rewrite them.
 
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::limits::DUTY_RECORDS_MAX;
-use crate::{AccountId, DutyEvent, DutyEventKind, DutyRecord, Feature, Millis, RoomPaging, Storage};
+use crate::storage::Storage;
+use crate::types::AccountId;
+use crate::types::pager::{DutyEvent, DutyEventKind, DutyRecord, RoomPaging};
 
 /// The steps of one page can need several log entries. Those follow each other within this time.
 const SAME_PAGE_MILLIS: u64 = 5_000;

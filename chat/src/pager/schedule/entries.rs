@@ -6,13 +6,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::room_schedule::{Schedule, add_names, schedule_with};
+use crate::core::context::OrRefused;
+use crate::core::membership::room_and_membership;
+use crate::features::Feature;
+use crate::grammar::Millis;
 use crate::limits::SHIFTS_MAX;
 use crate::pager::arguments::DraftRotation;
 use crate::pager::incidents::events::named_member;
-use crate::requests::rooms::membership::room_and_membership;
-use crate::rules::context::OrRefused;
 use crate::storage::encoding::encode_fields;
-use crate::{Absence, AccountId, Encoding, Feature, Millis, Name, Override, RoomPaging, Row, Shifts, Storage};
+use crate::storage::{Encoding, Row, Storage};
+use crate::types::pager::{Absence, Override, RoomPaging, Shifts};
+use crate::types::{AccountId, Name};
 
 /// How an entry came about. It belongs to the room, or for an absence to the absent account.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

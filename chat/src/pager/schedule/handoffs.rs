@@ -9,17 +9,17 @@ use std::fmt;
 
 use super::reviews::UnannouncedChanges;
 use super::{duty_records, questions, rosters, targets};
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
 use crate::grammar::code::tokens;
 use crate::grammar::notice_time::to_the_minute;
-use crate::grammar::number;
+use crate::grammar::{notice_time, number};
 use crate::limits::MENTIONS_MAX;
 use crate::pager::fields::{OrEmpty, optional, read_account};
 use crate::pager::incidents::cards;
-use crate::rules::context::ApplyContext;
-use crate::{
-    AccountId, ContactMethod, Duty, Feature, Incident, LocalStart, MessageId, Room, Storage, Subscribed, Text,
-    notice_time,
-};
+use crate::storage::{Storage, Subscribed};
+use crate::types::pager::{ContactMethod, Duty, Incident, LocalStart};
+use crate::types::{AccountId, MessageId, Room, Text};
 
 /// The leader's finding that another account is on call.
 #[derive(Clone, Debug, PartialEq, Eq)]

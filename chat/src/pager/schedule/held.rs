@@ -1,11 +1,14 @@
 //! Decides which incidents a hold keeps from paging, and lets them page when it no longer does.
 
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
 use crate::grammar::code::tokens;
 use crate::pager::health::cluster_reports;
 use crate::pager::incidents::details::TimelineDetails;
 use crate::pager::incidents::{archives, records};
-use crate::rules::context::ApplyContext;
-use crate::{AccountId, Encoding, Feature, HoldReason, Incident, Row, Storage, Urgency};
+use crate::storage::{Encoding, Row, Storage};
+use crate::types::AccountId;
+use crate::types::pager::{HoldReason, Incident, Urgency};
 
 tokens! {
     /// What a room's paging hours hold.

@@ -8,6 +8,15 @@ use std::fmt::{self, Write};
 use super::duty_records;
 use super::held::{Holding, HoursFor};
 use super::target_setting::targeted_by;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::membership::room_and_membership;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::features::Feature;
+use crate::grammar::numbers::{MAINTENANCE, SET};
+use crate::grammar::{ErrCode, Millis, OkLine, Refusal, notice_time, split_field};
 use crate::limits::{
     INCIDENTS_MAX, MEMBER_MAINTENANCE_HOURS_MAX, MENTIONS_MAX, PAGING_DURATION_MILLIS_MAX, PLANNED_MAINTENANCE_MAX,
 };
@@ -15,14 +24,9 @@ use crate::pager::arguments::{Period, Until, read_time};
 use crate::pager::calls;
 use crate::pager::fields::{OrEmpty, TOO_SHORT, optional, read_room};
 use crate::pager::incidents::events::register_room;
-use crate::requests::numbers::{MAINTENANCE, SET};
-use crate::requests::rooms::membership::room_and_membership;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, Duty, Effect, ErrCode, EventKind, Feature, Hold, HoldReason, Maintenance, Millis, Name, OkLine, Outcome,
-    PagingHours, Principal, Quota, Refusal, Room, RoomMember, Storage, TimeSpan, notice_time, split_field,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Duty, Hold, HoldReason, Maintenance, PagingHours, TimeSpan};
+use crate::types::{AccountId, EventKind, Name, Principal, Room, RoomMember};
 
 const HOUR_MILLIS: u64 = 60 * 60 * 1_000;
 const MEMBER_MILLIS_MAX: u64 = MEMBER_MAINTENANCE_HOURS_MAX * HOUR_MILLIS;

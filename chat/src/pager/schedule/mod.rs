@@ -2,21 +2,16 @@
 
 pub(super) mod absence_notices;
 pub(super) mod absences;
-pub(super) mod duty;
 pub(super) mod duty_records;
-pub(crate) mod entries;
+pub(super) mod entries;
 pub(super) mod handoffs;
 pub(super) mod held;
 pub(super) mod holds;
-pub(super) mod hours;
-pub(super) mod ops;
 pub(super) mod queries;
 pub(super) mod questions;
 mod reviews;
 pub(super) mod room_schedule;
 pub(super) mod rosters;
 pub(super) mod rotations;
-pub(super) mod settings;
-pub(super) mod target_setting;
+pub(crate) mod target_setting;
 pub(super) mod targets;
-pub(super) mod weekdays;

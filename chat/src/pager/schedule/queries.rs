@@ -8,14 +8,14 @@ use bytes::{Bytes, BytesMut};
 use super::absences::absentee;
 use super::room_schedule::{Schedule, schedule_for_list};
 use super::rosters::scheduled_rooms;
+use crate::core::context::OrRefused;
+use crate::core::membership::room_and_membership;
+use crate::grammar::{DataLine, Millis};
 use crate::limits::SHIFTS_MAX;
 use crate::pager::health::listed_rooms;
-use crate::requests::rooms::membership::room_and_membership;
-use crate::rules::context::OrRefused;
-use crate::{
-    Absence, AccountId, DataLine, DutyEvent, DutyEventKind, FeedKey, Millis, Name, PasswordFingerprint, Principal,
-    Storage, TicketHash,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Absence, DutyEvent, DutyEventKind, FeedKey};
+use crate::types::{AccountId, Name, PasswordFingerprint, Principal, TicketHash};
 
 /// One answer counts at most this many pages.
 const COUNTED_PAGES_MAX: usize = 1_000;

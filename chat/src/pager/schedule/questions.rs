@@ -3,10 +3,11 @@
 //! A question is stored as ids. Whether it is answered, erased or no longer public is looked up at the handoff, so replies, reactions and
 //! removals need not know of it.
 
+use crate::core::threads::{find_root, walk};
 use crate::limits::{QUESTIONS_LINKED_MAX, QUESTIONS_MAX, THREAD_WALK_MAX};
-use crate::requests::threads::links::{find_root, walk};
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, HistoryPage, MessageId, MessageLink, Name, OnCallMention, Room, Row, Storage};
+use crate::storage::{HistoryPage, Row, Storage};
+use crate::types::{AccountId, MessageId, MessageLink, Name, OnCallMention, Room};
 
 /// So many direct replies to a question are searched for the answer, before its whole thread is.
 const DIRECT_REPLIES_MAX: usize = 8;

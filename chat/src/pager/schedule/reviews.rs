@@ -2,9 +2,12 @@
 
 use super::rosters;
 use super::target_setting::{TargetSetting, is_among_targets, targeted_by};
-use crate::rules::context::ApplyContext;
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Duty, Feature, Row, Storage};
+use crate::storage::{Row, Storage};
+use crate::types::AccountId;
+use crate::types::pager::Duty;
 
 /// Exists while a room has changes of its schedule that are not announced yet.
 pub(super) struct UnannouncedChanges {

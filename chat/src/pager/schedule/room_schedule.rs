@@ -2,11 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::rosters::{self, Source};
-use super::targets::{self, Targets};
+use super::held::HoursFor;
+use super::rosters::Source;
+use super::targets::Targets;
+use super::{rosters, targets};
 use crate::limits::PAGED_ALL_MAX;
 use crate::pager::notices::is_program;
-use crate::{Absence, AccountId, Duty, HoursFor, Name, RoomPaging, Roster, Storage};
+use crate::storage::Storage;
+use crate::types::pager::{Absence, Duty, RoomPaging, Roster};
+use crate::types::{AccountId, Name};
 
 /// Everything from which a room's on-call order follows at any time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -4,8 +4,11 @@ use std::collections::BTreeSet;
 
 use super::absence_notices::has_backlog;
 use super::target_setting::is_among_targets;
+use crate::grammar::Millis;
 use crate::limits::OWN_SCHEDULES_MAX;
-use crate::{AccountId, Millis, Name, RoomPaging, Roster, Storage};
+use crate::storage::Storage;
+use crate::types::pager::{RoomPaging, Roster};
+use crate::types::{AccountId, Name};
 
 /// Where a roster is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

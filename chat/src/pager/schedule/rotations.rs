@@ -1,15 +1,18 @@
 //! The rules of a room's on-call settings and overrides.
 
 use super::entries::update_origins;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::membership::room_and_membership;
+use crate::core::outcome::Outcome;
+use crate::features::Feature;
+use crate::grammar::{ErrCode, Millis, comma_separated, notice_time};
 use crate::limits::OVERRIDES_MAX;
 use crate::pager::arguments::{PagingSetting, Period};
 use crate::pager::incidents::events::named_member;
-use crate::requests::rooms::membership::room_and_membership;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    AccountId, Effect, ErrCode, EventKind, Feature, Millis, Name, Outcome, Override, Principal, Room, RoomPaging,
-    Shifts, Storage, comma_separated, notice_time,
-};
+use crate::storage::Storage;
+use crate::types::pager::{Override, RoomPaging, Shifts};
+use crate::types::{AccountId, EventKind, Name, Principal, Room};
 
 /// A notice lists this many names of a rotation, and counts the others.
 const ANNOUNCED_NAMES_MAX: usize = 8;

@@ -1,14 +1,17 @@
 //! The setting `then`, which names a room's *targets*: the people and the rooms that it pages after the first people of its own order.
 
 use super::rotations::{announce, check_set, notify_of_change};
+use crate::core::callers::takes_callers;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::membership;
+use crate::core::outcome::Outcome;
+use crate::grammar::{ErrCode, comma_separated};
 use crate::limits::TARGETED_BY_MAX;
 use crate::pager::arguments::NamedTargets;
-use crate::pager::callers::takes_callers;
 use crate::pager::incidents::events::register_room;
-use crate::requests::rooms::membership;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, ErrCode, Name, Outcome, Principal, Room, Row, Storage, comma_separated};
+use crate::storage::{Row, Storage};
+use crate::types::{AccountId, Name, Principal, Room};
 
 /// Exists while a room has targets.
 #[derive(Debug, PartialEq, Eq)]
@@ -79,11 +82,7 @@ pub(super) fn targeted_by<S: Storage>(storage: &S, room: AccountId) -> Result<Ve
 }
 
 /// Returns whether a room names this account itself as a target.
-pub(in crate::pager) fn is_target<S: Storage>(
-    storage: &S,
-    room: AccountId,
-    account: AccountId,
-) -> Result<bool, S::Error> {
+pub(crate) fn is_target<S: Storage>(storage: &S, room: AccountId, account: AccountId) -> Result<bool, S::Error> {
     Ok(TargetSetting::read(storage, room)?.is_some_and(|setting| setting.ids.contains(&account)))
 }
 

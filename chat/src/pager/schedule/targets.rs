@@ -4,11 +4,15 @@ use std::collections::BTreeSet;
 
 use super::held::HoursFor;
 use super::room_schedule::{Schedule, schedule};
-use super::rosters::{self, Source};
+use super::rosters;
+use super::rosters::Source;
 use super::target_setting::{Access, TargetSetting};
+use crate::grammar::Millis;
 use crate::grammar::code::tokens;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, Encoding, Millis, PagingHours, Roster, Row, Storage};
+use crate::storage::{Encoding, Row, Storage};
+use crate::types::AccountId;
+use crate::types::pager::{PagingHours, Roster};
 
 /// Whom a room pages after the first people of its own order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

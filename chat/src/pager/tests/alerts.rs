@@ -1,7 +1,7 @@
 //! The alerts beside incidents: cards, the content of pages, and new alerts in an acknowledged group in format 17.
 
 use super::*;
-use crate::{Alert, AlertIdentity, AlertList, PageSummary};
+use crate::pager::{Alert, AlertIdentity, AlertList, PageSummary};
 
 pub(super) fn in_format_17() -> World {
     let mut world = rotation();
@@ -143,7 +143,7 @@ fn a_tap_does_not_silence_an_alert_that_came_after_its_page() {
     world.change_phone("add");
     let id = world.hosts_down(&[1]);
     world.hosts_down(&[1, 2]);
-    let page = crate::PhonePage { as_of: world.summary().as_of, ..world.phone_page(&[id]) };
+    let page = crate::pager::PhonePage { as_of: world.summary().as_of, ..world.phone_page(&[id]) };
     world.tap(&page);
     assert!(world.is_acknowledged(id));
 

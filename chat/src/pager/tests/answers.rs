@@ -1,8 +1,9 @@
 //! Taps on large pages, late answers, snoozes across flaps, and handing an incident over.
 
 use super::alerts::in_format_17;
+use crate::pager::{PageRecord, PhoneEntry, PhonePage};
+
 use super::*;
-use crate::{PageRecord, PhoneEntry, PhonePage};
 
 fn in_format_18() -> World {
     let mut world = rotation();

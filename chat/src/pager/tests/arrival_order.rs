@@ -3,7 +3,7 @@
 //! Holds: A monitor's request that has waited through a stall does not undo what its sender has said since.
 
 use super::*;
-use crate::{AlertId, Arrival, JobName};
+use crate::pager::{AlertId, Arrival, JobName};
 
 const TRIGGER: &str = "trigger|#ops||k|down";
 const RESOLVE: &str = "resolve|#ops|k";

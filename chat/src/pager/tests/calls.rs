@@ -1,8 +1,9 @@
 //! The pages of people who are no members, and what `@pager` tells them.
 
 use super::targets::company;
-use super::*;
 use crate::limits::{CALLS_PER_HOUR_MAX, WAITING_CALLS_MAX};
+
+use super::*;
 
 const CALL: &str = "trigger|#ops|||@bob the shop is down";
 const UNREACHED: &str = "nobody was reached yet. You get a message when somebody answers.";

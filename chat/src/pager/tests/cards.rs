@@ -1,10 +1,11 @@
 //! What the cards and the lists of incidents show. [`super::story`] explains the steps.
 
 use super::story::Story;
-use super::*;
-use crate::SenderKind::{Group, Hook, Plain};
 use crate::limits::QUERY_FACTS_MAX;
+use crate::pager::SenderKind::{Group, Hook, Plain};
 use crate::pager::incidents::{cards, listing, look_back};
+
+use super::*;
 
 const ANN: AccountId = AccountId(1);
 

@@ -1,7 +1,7 @@
 //! Which alerts open an incident: copies of notifications, late resolves, and full rooms.
 
 use super::*;
-use crate::IncidentScope;
+use crate::pager::IncidentScope;
 
 const FIRING: &str = "monitor|11|100||trigger|#ops||k|down";
 const RESOLVED: &str = "monitor|12|200||resolve|#ops|k";

@@ -6,11 +6,11 @@
 //! The steps `open` and `resolve` are not the sender's.
 
 use super::*;
-use crate::SenderKind::{Group, Hook, Job, Plain};
 use crate::limits::{RESOLVE_COPIES_MAX, SEEN_NOTIFICATIONS_MAX};
+use crate::pager::SenderKind::{Group, Hook, Job, Plain};
 use crate::pager::incidents::records::hash_text;
-use crate::pager::intake::arrival::{LATE_MILLIS, as_of_entry};
-use crate::pager::intake::outages::{Decision, KeyHistory, Latest, Notification, Says, Statement};
+use crate::pager::{Decision, KeyHistory, Latest, Notification, Says, Statement};
+use crate::types::pager::arrival::{LATE_MILLIS, as_of_entry};
 
 fn notification(sender: SenderKind, step: &str) -> Notification {
     let words = Vec::from_iter(step.split(' '));

@@ -1,7 +1,8 @@
 //! Handoffs, and the holds of maintenance and paging hours.
 
 use super::*;
-use crate::{Duty, Fact, Feature, PagingProblem};
+use crate::pager::{Duty, PagingProblem};
+use crate::{Fact, Feature};
 
 const HOUR: u64 = 3_600;
 
@@ -102,7 +103,7 @@ fn a_handoff_is_pushed_to_a_person_who_has_muted_the_room() {
     let notice = MessageId(world.index);
     world.request("ann", "trigger|#ops|||@bob this mention stays muted");
     let bob = (AccountId(2), &Name::from_stored("bob"));
-    let Ok(alerts) = crate::reads::alerts::alerts(&world.state, bob, MessageId(0), MessageId(0));
+    let Ok(alerts) = crate::requests::reads::alerts::alerts(&world.state, bob, MessageId(0), MessageId(0));
     assert_eq!(Vec::from_iter(alerts.into_iter().flat_map(|chat| chat.personal)), [notice]);
 }
 
@@ -168,7 +169,7 @@ fn each_named_page_gets_through_a_hold_in_a_full_room() {
     let named = ["cy", "ann"].map(|name| world.open(&format!("trigger|#ops|{name}||wake up")));
     assert_eq!(world.due_ids(), named);
     assert_eq!(named.map(|id| world.incident(id).only), [Some(AccountId(5)), Some(AccountId(1))]);
-    let ids = world.read(reads::SelectIncidents { account: AccountId(5), scope: crate::IncidentScope::All });
+    let ids = world.read(reads::SelectIncidents { account: AccountId(5), scope: crate::pager::IncidentScope::All });
     assert_eq!(ids[INCIDENTS_MAX..], [overflow, named[0]].map(MessageId));
     for _ in world.unresolved()..1_200 {
         world.open("trigger|#ops|cy||again");

@@ -1,11 +1,12 @@
 //! How an alert escalates across its incidents, and what a late answer or a snooze changes. [`super::story`] explains the steps.
 
 use super::story::Story;
-use super::*;
-use crate::SenderKind::Plain;
 use crate::limits::{KNOWN_ALERTS_MAX, ROUND_ACCOUNTS_MAX};
+use crate::pager::SenderKind::Plain;
 use crate::pager::incidents::records::unanswered_flap;
 use crate::pager::incidents::repeats::has_risen;
+
+use super::*;
 
 const NAMED: &str = "bob#2|35|#ops|ann|k||x";
 

@@ -1,9 +1,10 @@
 //! The limits of job heartbeats, who sends the incident of a miss, and who counts as a monitor.
 
 use super::story::Story;
-use super::*;
-use crate::SenderKind::Job;
 use crate::limits::JOB_HEARTBEATS_MAX;
+use crate::pager::SenderKind::Job;
+
+use super::*;
 
 impl World {
     fn backup(&self) -> JobHeartbeat {

@@ -3,6 +3,7 @@
 use fastrand::Rng;
 
 use super::story::Story;
+
 use super::*;
 
 const HISTORIES: u64 = 800;

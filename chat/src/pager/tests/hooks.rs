@@ -1,7 +1,7 @@
 //! The order of a hook's notifications.
 
 use super::*;
-use crate::Arrival;
+use crate::pager::Arrival;
 
 /// These cases end alike under the frozen rules and under today's.
 const RULES: [Feature; 2] = [Feature::HookOrder, Feature::ThreeRules];

@@ -3,8 +3,8 @@
 //! Holds: An integration key can neither log in nor read a message.
 
 use super::*;
+use crate::grammar::numbers::{INTEGRATION, REPLY};
 use crate::limits::{CREATED_PROGRAMS_MAX, KEYS_PER_ACCOUNT_MAX, PROGRAM_KEYS_BATCH, ROOM_KEYS_MAX};
-use crate::requests::numbers::{INTEGRATION, REPLY};
 use crate::{HistoryPage, Integration, IntegrationFilter, IntegrationId, KeyReadings, PasswordFingerprint, Reading};
 
 /// Returns the entry with which `by` creates a key. `what` is `purpose|name`.

@@ -1,8 +1,9 @@
 //! The details of rules 2 and 3: what ends an answer or a silence, and what does not. [`super::story`] explains the steps.
 
 use super::story::Story;
+use crate::pager::SenderKind::{Group, Hook, Job, Plain};
+
 use super::*;
-use crate::SenderKind::{Group, Hook, Job, Plain};
 
 #[track_caller]
 fn play_all(sender: SenderKind, stories: &[&str]) {

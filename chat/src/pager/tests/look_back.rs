@@ -1,7 +1,8 @@
 //! Requests for several incidents, severities, and the look back.
 
 use super::*;
-use crate::{Feature, LookBackAnswer};
+use crate::Feature;
+use crate::pager::LookBackAnswer;
 
 impl World {
     /// Answers a request of ann, in pages of two incidents.

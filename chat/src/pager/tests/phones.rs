@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::limits::{ACCOUNT_TEST_PAGES_MAX, INCIDENT_EVENTS_MAX, OTHER_TEST_PAGES_MAX, RINGING_PAGES_MAX};
 use crate::pager::phones::taps::waiting_incidents;
-use crate::{Contact, ContactState, Contacts, PhonePage};
+use crate::pager::{Contact, ContactState, Contacts, PhonePage};
 
 const CY: AccountId = AccountId(5);
 

@@ -1,7 +1,7 @@
 //! What follows from the result of a page, and how a flapping alert escalates.
 
 use super::*;
-use crate::{PageResult, PagingProblem};
+use crate::pager::{PageResult, PagingProblem};
 
 impl World {
     fn is_due_at_once(&self, id: u64) -> bool {

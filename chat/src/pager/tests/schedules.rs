@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::limits::ABSENCES_MAX;
-use crate::{Fact, LookBack, LookBackAnswer, Millis, TicketHash};
+use crate::pager::{LookBack, LookBackAnswer};
+use crate::{Fact, Millis, TicketHash};
 
 const HOUR: u64 = 3_600;
 
@@ -84,7 +85,7 @@ fn an_announcement_reaches_the_backup_and_those_whose_shifts_change_even_in_a_mu
     assert_eq!(world.announce("5", "1|2|bob covers."), Some((change.to_owned(), vec![2])));
     let notice = MessageId(world.index);
     let bob = (AccountId(2), &Name::from_stored("bob"));
-    let Ok(alerts) = crate::reads::alerts::alerts(&world.state, bob, MessageId(0), MessageId(0));
+    let Ok(alerts) = crate::requests::reads::alerts::alerts(&world.state, bob, MessageId(0), MessageId(0));
     assert_eq!(Vec::from_iter(alerts.into_iter().flat_map(|chat| chat.personal)), [notice]);
     assert_eq!(world.announce("5", "2||"), Some(("bob is the backup now.".to_owned(), vec![2])));
 }

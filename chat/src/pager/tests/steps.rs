@@ -1,10 +1,11 @@
 //! What the result of a page, a retry and an escalation do to a step. [`super::story`] explains the steps of the stories.
 
 use super::story::Story;
-use super::*;
-use crate::SenderKind::Plain;
+use crate::pager::SenderKind::Plain;
 use crate::pager::health::readiness;
 use crate::pager::incidents::pauses;
+
+use super::*;
 
 impl Story {
     /// Logs a leader's entry that ends with the present step of the newest incident.

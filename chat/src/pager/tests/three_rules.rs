@@ -5,8 +5,9 @@
 //! Holds: What is more urgent than a person's last page rings at once.
 
 use super::story::Story;
+use crate::pager::SenderKind::{Group, Hook, Job, Plain};
+
 use super::*;
-use crate::SenderKind::{Group, Hook, Job, Plain};
 
 #[test]
 fn every_outage_that_lasts_pages_and_a_recovery_ends_only_what_began_before_it() {

@@ -1,9 +1,10 @@
 //! The one scale of urgency, in everything that depends on it. [`super::story`] explains the steps.
 
 use super::story::Story;
-use super::*;
-use crate::SenderKind::{Hook, Plain};
+use crate::pager::SenderKind::{Hook, Plain};
 use crate::pager::phones::due_notices::text_for_phone;
+
+use super::*;
 
 /// Severities with their places on the scale. The empty word stands for none.
 const WORDS: [(&str, u8); 9] = [

@@ -2,18 +2,18 @@
 
 use std::fmt::{self, Write};
 
-use super::can_see;
-use crate::grammar::number;
+use crate::core::access::can_see;
+use crate::core::context::{ApplyContext, OrRefused, Refused, catch_refusal};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::numbers::LINK;
+use crate::grammar::{ErrCode, OkLine, Refusal, number};
 use crate::limits::LINK_ROOMS_MAX;
-use crate::requests::numbers::LINK;
 use crate::requests::rooms::changes::ROWS_MAX;
 use crate::requests::rooms::plan::check_limits;
-use crate::rules::context::{ApplyContext, OrRefused, Refused, catch_refusal};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    Departure, ErrCode, Link, LinkId, LinkPurpose, LinkState, Name, OkLine, Outcome, Principal, Quota, Refusal, Room,
-    Storage,
-};
+use crate::storage::Storage;
+use crate::types::{Departure, Link, LinkId, LinkPurpose, LinkState, Name, Principal, Room};
 
 /// An account's request to join the rooms of this invitation. The replica that proposes it has checked the token.
 ///

@@ -2,17 +2,19 @@
 
 use std::fmt::{self, Write};
 
-use super::{ONLY_ADMINS, can_see, managed_account, require_admin, visible_room};
-use crate::grammar::number;
+use super::{ONLY_ADMINS, managed_account, visible_room};
+use crate::core::access::{can_see, require_admin};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::numbers::ADMIN;
+use crate::grammar::{ErrCode, OkLine, Refusal, number, split_field};
 use crate::limits::STORED_LINKS_MAX;
 use crate::requests::accounts::set_suspended;
-use crate::requests::numbers::ADMIN;
 use crate::requests::rooms::plan::other_member;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, ErrCode, Link, LinkId, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field,
-};
+use crate::storage::Storage;
+use crate::types::{AccountId, Link, LinkId, MessageId, Name, Principal};
 
 /// An action that only an admin may take. Its log entry names the admin.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,9 +3,12 @@
 //! At most one such link is valid, and only while no account is an admin: a newer link revokes it, and so does every grant of the role. So
 //! it stays dead even if that admin is removed again.
 
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::grammar::{ErrCode, Millis};
 use crate::limits::{FIRST_ADMIN_LINK_MILLIS, STORED_LINKS_MAX};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{ErrCode, Link, LinkId, LinkPurpose, Millis, OPERATOR, Outcome, Storage, TicketHash};
+use crate::storage::{OPERATOR, Storage};
+use crate::types::{Link, LinkId, LinkPurpose, TicketHash};
 
 /// Why the operator gets no link.
 pub(crate) const HAS_ADMIN: &str = "the cluster has an admin already; `plainsong account list --admin` names the admins, and \

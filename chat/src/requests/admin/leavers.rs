@@ -3,13 +3,14 @@
 //! The invitations that it has used end, because they would let it back in under another name. The calendar keys that it has created stop.
 //! Its other keys keep working, because a monitor must not fall silent. `@pager` tells each room of all that, and mentions its owner.
 
+use crate::core::context::ApplyContext;
+use crate::features::Feature;
 use crate::pager::chat_changes::after_key_change;
-use crate::rules::context::ApplyContext;
 use crate::storage::encoding::encode_fields;
 use crate::storage::rows::CLUSTER;
-use crate::{
-    AccountId, Departure, Feature, Integration, IntegrationFilter, KeyPurpose, Link, LinkId, LinkPurpose, LinkState,
-    Principal, Room, Row, Storage,
+use crate::storage::{IntegrationFilter, Row, Storage};
+use crate::types::{
+    AccountId, Departure, Integration, KeyPurpose, Link, LinkId, LinkPurpose, LinkState, Principal, Room,
 };
 
 /// The stored invitations that an account has used.

@@ -10,19 +10,21 @@
 
 use std::fmt::{self, Write};
 
-use super::{ONLY_ADMINS, is_newcomer, managed_account, require_admin, visible_room};
-use crate::grammar::number;
+use super::{ONLY_ADMINS, is_newcomer, managed_account, visible_room};
+use crate::core::access::require_admin;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::outcome::Outcome;
+use crate::core::programs::refuse_program;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::numbers::ADMIN;
+use crate::grammar::{ErrCode, Millis, OkLine, Refusal, number, split_field};
 use crate::limits::{
     LINK_ROOMS_MAX, RESET_LINK_MILLIS, STORED_LINKS_MAX, VALID_LINKS_MAX, WELCOME_LINK_MILLIS, WELCOME_LINKS_MAX,
 };
-use crate::requests::integrations::access::refuse_program;
-use crate::requests::numbers::ADMIN;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, ErrCode, Link, LinkId, LinkPurpose, LinkState, Millis, Name, OkLine, Outcome, PasswordFingerprint,
-    Principal, Quota, Refusal, Storage, TicketHash, TimeSpan, split_field,
-};
+use crate::storage::Storage;
+use crate::types::pager::TimeSpan;
+use crate::types::{AccountId, Link, LinkId, LinkPurpose, LinkState, Name, PasswordFingerprint, Principal, TicketHash};
 
 /// The link that an admin asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]

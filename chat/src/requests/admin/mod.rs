@@ -10,19 +10,21 @@ pub(crate) mod leavers;
 pub(crate) mod links;
 pub(crate) mod redemption;
 
+use super::arguments::{BadArguments, count, id, no_args, pair, required};
+use super::change::Change;
+use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::access::can_see;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::membership::room;
+use crate::core::outcome::Outcome;
+use crate::grammar::field::given;
+use crate::grammar::{ErrCode, Refusal, split_field};
+use crate::limits::{INVITATION_MILLIS_MAX, LINK_ROOMS_MAX, LINK_USES_MAX};
+use crate::storage::{Account, ActivityRecord, Storage};
+use crate::types::pager::TimeSpan;
+use crate::types::{AccountId, LinkId, LinkToken, Name, Password, Principal, Room};
 use actions::AdminAction;
 use links::LinkRequest;
-
-use super::arguments::{BadArguments, count, given, id, no_args, pair, required};
-use super::change::Change;
-use super::rooms::membership::room;
-use super::{Op, OpKind, ReplyShape, Request};
-use crate::limits::{INVITATION_MILLIS_MAX, LINK_ROOMS_MAX, LINK_USES_MAX};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    Account, AccountId, ActivityRecord, ErrCode, LinkId, LinkToken, Name, Outcome, Password, Principal, Refusal, Room,
-    Storage, TimeSpan, split_field,
-};
 
 pub(super) const ADMIN: Op = Op {
     name: "admin",
@@ -148,11 +150,6 @@ fn invitation(args: &str) -> Result<LinkRequest, BadArguments> {
 /// The error text for an account that is not an admin.
 pub const ONLY_ADMINS: &str = "only an admin may do that";
 
-/// Refuses an account that is not an admin.
-pub(crate) fn require_admin<S: Storage>(storage: &S, account: AccountId) -> OrRefused<(), S> {
-    if storage.profile(account)?.is_admin { Ok(()) } else { Err(Refused(ErrCode::Forbidden)) }
-}
-
 /// Returns whether the account is a *newcomer*: a person who is not suspended, and has never logged in.
 pub(crate) fn is_newcomer<S: Storage>(storage: &S, account: AccountId) -> Result<bool, S::Error> {
     // A login is recorded a moment later, and early releases recorded none. A ticket proves one too.
@@ -160,11 +157,6 @@ pub(crate) fn is_newcomer<S: Storage>(storage: &S, account: AccountId) -> Result
         && storage.activity_record(account, ActivityRecord::Bot)?.is_none()
         && !storage.is_suspended(account)?
         && storage.tickets(account)?.is_empty())
-}
-
-/// Returns whether an admin can see the room: it is open, or the admin is a member.
-pub(crate) fn can_see<S: Storage>(storage: &S, admin: AccountId, room: &Room) -> Result<bool, S::Error> {
-    Ok(room.open || storage.member(room.id, admin)?.is_some())
 }
 
 /// Returns the room with this name, and refuses with `NO_SUCH_ROOM` if the admin cannot see it.

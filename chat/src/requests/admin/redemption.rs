@@ -4,16 +4,17 @@
 
 use std::fmt::{self, Write};
 
-use super::can_see;
-use crate::grammar::number;
+use crate::core::access::can_see;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::grammar::numbers::REDEEM;
+use crate::grammar::{ErrCode, number, split_field};
 use crate::pager::chat_changes;
 use crate::requests::accounts::{check_new_account, create, set_password};
-use crate::requests::numbers::REDEEM;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    Account, AccountId, Effect, ErrCode, Link, LinkId, LinkPurpose, LinkState, MessageId, Name, Outcome, PasswordHash,
-    Principal, Quota, Storage, split_field,
-};
+use crate::storage::{Account, Storage};
+use crate::types::{AccountId, Link, LinkId, LinkPurpose, LinkState, MessageId, Name, PasswordHash, Principal};
 
 /// The use of a link, as the log stores it. The replica that proposes it has checked the token.
 #[derive(Clone, Debug, PartialEq, Eq)]

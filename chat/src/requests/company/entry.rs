@@ -13,17 +13,20 @@ use std::fmt;
 
 use super::label::CompanyLabel;
 use super::links::{CompanyIdentity, CompanyLink, account_of, is_linked, label_of};
-use crate::grammar::number;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::grammar::numbers::COMPANY;
+use crate::grammar::{ErrCode, Millis, number};
 use crate::limits::PASS_MILLIS;
 use crate::requests::accounts::change_own_password;
-use crate::requests::numbers::COMPANY;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    Account, AccountId, Effect, ErrCode, FeedKey, LinkId, LinkPurpose, MessageId, Millis, Name, Outcome,
-    PasswordFingerprint, PasswordHash, Quota, Redemption, Storage, TicketHash,
-};
+use crate::requests::admin::redemption::Redemption;
+use crate::storage::{Account, Storage};
+use crate::types::pager::FeedKey;
+use crate::types::{AccountId, LinkId, LinkPurpose, MessageId, Name, PasswordFingerprint, PasswordHash, TicketHash};
 
-/// A [`super::CompanyRequest`] as the log stores it. The replica that proposes it has asked the provider.
+/// A [`crate::CompanyRequest`] as the log stores it. The replica that proposes it has asked the provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CompanyEntry {
     /// The name of the account.

@@ -4,8 +4,9 @@ use std::fmt;
 
 use crate::grammar::control::has_control;
 use crate::limits::COMPANY_TEXT_BYTES_MAX;
+use crate::storage::{Encoding, Row};
+use crate::types::AccountId;
 use crate::types::profile::normalize;
-use crate::{AccountId, Encoding, Row};
 
 /// The provider of a linked account, and the person's name there. `Display` prints both, with a space between them.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,10 +1,12 @@
 //! Stores which identity is linked to which account, and that account's newest pass.
 
 use super::label::CompanyLabel;
-use crate::rules::context::{OrRefused, Refused};
+use crate::core::context::{OrRefused, Refused};
+use crate::grammar::{ErrCode, Millis};
 use crate::storage::encoding::encode_fields;
 use crate::storage::rows::CLUSTER;
-use crate::{Account, AccountId, Encoding, ErrCode, Millis, Name, Row, Storage, TicketHash};
+use crate::storage::{Account, Encoding, Row, Storage};
+use crate::types::{AccountId, Name, TicketHash};
 
 /// The SHA-256 of a provider's issuer and of the `sub` that it gives a person.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ pub(crate) mod links;
 
 use super::arguments::BadArguments;
 use super::{Op, OpKind, ReplyShape, Request};
-use crate::{LinkToken, Name, Password};
+use crate::types::{LinkToken, Name, Password};
 
 /// The arguments of `company`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,19 +9,21 @@
 
 use std::fmt::{self, Write};
 
-use super::access::managed_room;
-use crate::grammar::number;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::membership::room;
+use crate::core::outcome::Outcome;
+use crate::core::programs::managed_room;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::numbers::INTEGRATION;
+use crate::grammar::{ErrCode, OkLine, Refusal, number};
 use crate::limits::{CREATED_PROGRAMS_MAX, MESSAGE_ID_MAX, PROGRAM_KEYS_BATCH, ROOM_KEYS_MAX};
 use crate::pager::chat_changes;
 use crate::requests::accounts::check_new_account;
-use crate::requests::numbers::INTEGRATION;
-use crate::requests::rooms::membership::room;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    Account, AccountId, ActivityRecord, ErrCode, Integration, IntegrationFilter, IntegrationId, KeyPurpose,
-    KeyReadings, MessageId, Name, OkLine, Outcome, PasswordFingerprint, PasswordHash, Principal, Quota, Reading,
-    Refusal, Room, Storage, TicketHash,
+use crate::storage::{Account, ActivityRecord, IntegrationFilter, Storage};
+use crate::types::{
+    AccountId, Integration, IntegrationId, KeyPurpose, KeyReadings, MessageId, Name, PasswordFingerprint, PasswordHash,
+    Principal, Reading, Room, TicketHash,
 };
 
 /// The text of the refusal for a member who may not manage a room's keys.

@@ -1,12 +1,14 @@
 //! The rules of `edit` and `unsend`, by which the sender changes or removes a message for everybody.
 
-use crate::requests::rooms::abandoned::account_exists;
-use crate::requests::visible::{VisibleMessage, visible_message, visible_or_sent_message};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    AlertList, ErrCode, EventDetail, EventKind, Fact, Feature, IdRange, MessageEvent, MessageId, Principal, Quota,
-    Storage, Text,
-};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::membership::account_exists;
+use crate::core::quota::Quota;
+use crate::core::visible::{VisibleMessage, visible_message, visible_or_sent_message};
+use crate::features::Feature;
+use crate::grammar::{ErrCode, EventDetail, MessageEvent};
+use crate::storage::Storage;
+use crate::types::pager::AlertList;
+use crate::types::{EventKind, Fact, IdRange, MessageId, Principal, Text};
 
 /// Returns the message that `me` wants to edit. Refuses if another account sent it, or if the longer text would overfill the mailbox of a
 /// recipient that has not received it yet.

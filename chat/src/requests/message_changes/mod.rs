@@ -8,18 +8,18 @@ use std::fmt::{self, Write};
 
 use super::arguments::{BadArguments, id, id_and_text, pair};
 use super::change::Change;
-use super::choices::has_blocked;
-use super::numbers::{EDIT as EDITS, REACT as REACTS, UNREACT as UNREACTS, UNSEND as UNSENDS};
-use super::visible::{VisibleMessage, visible_message};
 use super::{Op, OpKind, ReplyShape, Request};
-use crate::grammar::number;
+use crate::core::access::has_blocked;
+use crate::core::context::{ApplyContext, OrRefused, catch_refusal};
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::core::visible::{VisibleMessage, visible_message};
+use crate::grammar::numbers::{EDIT as EDITS, REACT as REACTS, UNREACT as UNREACTS, UNSEND as UNSENDS};
+use crate::grammar::{ErrCode, OkLine, Refusal, number, split_field};
 use crate::limits::REACTIONS_MAX;
-use crate::rules::context::{ApplyContext, OrRefused, catch_refusal};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Reaction, Refusal, Storage, Text,
-    split_field,
-};
+use crate::storage::Storage;
+use crate::types::{AccountId, MessageId, Name, Principal, Reaction, Text};
 
 pub(super) const EDIT: Op = Op {
     name: "edit",

@@ -1,9 +1,11 @@
 //! The rules of `react` and `unreact`.
 
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::visible::{VisibleMessage, visible_message};
+use crate::grammar::{ErrCode, EventDetail, MessageEvent};
 use crate::limits::REACTIONS_MAX;
-use crate::requests::visible::{VisibleMessage, visible_message};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{ErrCode, EventDetail, Fact, MessageEvent, MessageId, Principal, Reaction, Storage};
+use crate::storage::Storage;
+use crate::types::{Fact, MessageId, Principal, Reaction};
 
 /// The present use of one reaction to a message.
 pub(super) struct Tally {

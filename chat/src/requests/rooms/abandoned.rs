@@ -5,9 +5,12 @@
 //!
 //! An ordinary empty room goes to the next account that joins it. Released programs rely on that, and its members left knowing the rule.
 
+use crate::core::context::ApplyContext;
+use crate::core::membership::account_exists;
+use crate::features::Feature;
 use crate::limits::LEAVE_BATCH_ROOMS_MAX;
-use crate::rules::context::ApplyContext;
-use crate::{AccountId, Feature, HistoryPage, MessageId, Name, Principal, Room, Storage};
+use crate::storage::{HistoryPage, Storage};
+use crate::types::{AccountId, MessageId, Name, Principal, Room};
 
 /// A room with more messages than this is kept without a look at their senders, so that an entry takes bounded time. Keeping a room is the
 /// mistake that can be undone.
@@ -108,11 +111,4 @@ impl ApplyContext<'_> {
         }
         Ok(rooms.len() == LEAVE_BATCH_ROOMS_MAX)
     }
-}
-
-/// Returns whether the account still exists. `None` counts as an account that does not.
-pub(crate) fn account_exists<S: Storage>(storage: &S, account: Option<AccountId>) -> Result<bool, S::Error> {
-    let Some(account) = account else { return Ok(false) };
-    let name = storage.name_of(account)?;
-    Ok(name.map(|name| storage.account_id(&name)).transpose()?.flatten() == Some(account))
 }

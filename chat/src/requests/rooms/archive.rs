@@ -4,17 +4,19 @@
 
 use std::fmt::{self, Write};
 
-use super::membership::room;
-use crate::requests::admin::{require_admin, visible_room};
+use crate::core::access::require_admin;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::membership::room;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::{ErrCode, OkLine, Refusal, numbers};
+use crate::requests::admin::visible_room;
 use crate::requests::arguments::required;
 use crate::requests::change::Change;
-use crate::requests::{Op, OpKind, ReplyShape, Request, numbers};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, Choice, Effect, ErrCode, EventKind, Feature, IntegrationFilter, KeyPurpose, Name, OkLine, Outcome,
-    Principal, Quota, Refusal, Room, Storage,
-};
+use crate::requests::{Op, OpKind, ReplyShape, Request};
+use crate::storage::{IntegrationFilter, Storage};
+use crate::types::{AccountId, KeyPurpose, Name, Principal, Room};
 
 pub(crate) const ARCHIVE: Op = Op {
     name: "archive",
@@ -48,34 +50,12 @@ fn is_listing(args: &str) -> bool {
     args.is_empty() || args.starts_with('>')
 }
 
-pub(crate) fn is_archived<S: Storage>(storage: &S, room: AccountId) -> Result<bool, S::Error> {
-    Ok(storage.has_feature(Feature::ArchivedRooms) && storage.choices_about(room, room)?.contains(&Choice::Archived))
-}
-
 /// Returns whether a room is set up for paging, or has an unresolved incident.
 pub(crate) fn is_paging<S: Storage>(storage: &S, room: AccountId) -> Result<bool, S::Error> {
     Ok(storage.room_paging(room)?.is_some_and(|paging| !paging.rotation.is_empty())
         || storage.incidents_count(room)? > 0
         || storage.job_heartbeats_count(room)? > 0
         || storage.integrations(IntegrationFilter::Room(room))?.iter().any(|key| key.purpose == KeyPurpose::Page))
-}
-
-impl ApplyContext<'_> {
-    /// Archives or reopens a room, and tells its members if that changes anything.
-    pub fn set_archived<S: Storage>(
-        &mut self,
-        storage: &mut S,
-        by: &Name,
-        room: &Room,
-        archives: bool,
-    ) -> Result<(), S::Error> {
-        if is_archived(storage, room.id)? != archives {
-            storage.set_choice(room.id, room.id, Choice::Archived, archives)?;
-            let what = if archives { EventKind::Archived } else { EventKind::Unarchived };
-            self.effects.push(Effect::Event(self.event(&room.name, what, by, "")));
-        }
-        Ok(())
-    }
 }
 
 /// A request to archive or reopen a room.

@@ -5,21 +5,26 @@
 use std::fmt::{self, Write};
 
 use super::groups::is_group;
-use super::ownership::{self, take_offer};
+use super::ownership::take_offer;
 use super::plan::{Plan, other_member, plan};
-use super::{abandoned, members_set_topic};
+use super::{abandoned, members_set_topic, ownership};
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::outcome::Outcome;
+use crate::core::programs::refuse_program;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::features::Feature;
+use crate::grammar::numbers::{END, JOIN, LEAVE, SET};
+use crate::grammar::{ErrCode, Millis, OkLine, Refusal, split_field};
 use crate::limits::{LEAVE_BATCH_ROOMS_MAX, READD_INTERVAL_MILLIS, TOPIC_BYTES_MAX};
 use crate::pager::chat_changes;
 use crate::requests::choices;
-use crate::requests::integrations::access::refuse_program;
-use crate::requests::numbers::{END, JOIN, LEAVE, SET};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
-use crate::{
-    AccountId, Choice, Departure, Effect, ErrCode, EventKind, Feature, Level, MemberRecord, MessageId, Millis, Name,
-    OPERATOR, OkLine, Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER,
-    split_field,
+use crate::storage::{OPERATOR, Storage};
+use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, yes_or_no};
+use crate::types::{
+    AccountId, Choice, Departure, EventKind, Level, MemberRecord, MessageId, Name, Principal, Room, RoomChange,
+    RoomMember, Text, UNKNOWN_ADDER, topic_by_word,
 };
 
 /// A request to change one room.
@@ -242,7 +247,7 @@ impl ApplyContext<'_> {
         name: &Name,
         owner: &Name,
     ) -> OrRefused<Outcome, S> {
-        let mut room = super::membership::room(storage, name)?;
+        let mut room = crate::core::membership::room(storage, name)?;
         room.owner = Some(other_member(storage, &room, owner)?.account);
         take_offer(storage, &room)?;
         self.store_room(storage, &room)?;
@@ -259,7 +264,7 @@ impl ApplyContext<'_> {
 
     /// Adds the account to the room if that has no members. Nobody else could let it into an abandoned private room.
     pub fn admit_if_abandoned<S: Storage>(&mut self, storage: &mut S, room: &Name, name: &Name) -> OrRefused<(), S> {
-        let room = super::membership::room(storage, room)?;
+        let room = crate::core::membership::room(storage, room)?;
         if room.members == 0 && storage.has_feature(Feature::Safeguards) {
             let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
             refuse_program(storage, name)?;

@@ -4,7 +4,8 @@
 //! taken. Nothing else marks a group chat, so those of earlier releases are recognized too. Only accounts that are older than the room
 //! count, even deleted ones, so that the answer does not change when people sign up, join or leave.
 
-use crate::{AccountId, Name, Storage};
+use crate::storage::Storage;
+use crate::types::{AccountId, Name};
 
 /// A room name of this length may have been cut: the web client keeps the whole characters in 60 bytes.
 const CUT_BYTES_MIN: usize = 57;

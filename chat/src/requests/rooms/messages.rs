@@ -1,16 +1,18 @@
 //! The rules of the messages in a room: posting and erasing them.
 
-use super::archive::is_archived;
+use crate::core::archive::is_archived;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::followers::erase_with_records;
+use crate::core::message_extras::MessageExtras;
+use crate::core::outcome::Outcome;
+use crate::core::programs::{POSTING, room_for};
+use crate::core::versions;
+use crate::grammar::ErrCode;
 use crate::limits::EVENT_IDS_MAX;
 use crate::pager::chat_changes;
-use crate::requests::integrations::access::{POSTING, room_for};
-use crate::requests::threads::followers::erase_with_records;
-use crate::requests::versions;
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::{
-    AccountId, Effect, ErrCode, EventKind, Fact, Feature, HistoryPage, IdRange, Message, MessageExtras, MessageId,
-    Name, Outcome, Principal, Room, Storage, Text,
-};
+use crate::storage::{HistoryPage, Storage};
+use crate::types::{AccountId, EventKind, MessageId, Name, Principal, Room, Text};
 
 /// Returns the room with this name, if it takes a message from the account.
 #[inline]
@@ -37,36 +39,6 @@ impl ApplyContext<'_> {
         self.send_on_call_links(storage, me, &room, &context.on_call)?;
         self.store_room_message(storage, me, room, text, facts)?;
         Ok(Outcome::Sent { id: MessageId(self.index), online: true, time: self.time })
-    }
-
-    /// Stores a message with these facts in a room to which the sender may post, and pushes it to the members.
-    #[inline]
-    pub fn store_room_message<S: Storage>(
-        &mut self,
-        storage: &mut S,
-        me: &Principal,
-        mut room: Room,
-        text: &Text,
-        facts: Vec<Fact>,
-    ) -> Result<(), S::Error> {
-        let id = MessageId(self.index);
-        let time = self.time;
-        storage.insert_message(id, me.id, room.id, time, text)?;
-        for fact in facts.iter() {
-            storage.set_fact(id, fact, true)?;
-        }
-        room.newest = id;
-        if storage.has_feature(Feature::ExactRetention) {
-            if self.quota.retention.is_some() {
-                self.record_delivery(storage, room.id, IdRange::new(id, id))?;
-            }
-        } else if room.oldest == MessageId(0) {
-            room.oldest = id;
-        }
-        storage.set_room(&room)?;
-        let message = Message { id, from: me.name.clone(), to: room.name, time, text: text.clone() };
-        self.effects.push(Effect::MessagePosted { room: room.id, from: me.id, message, facts });
-        Ok(())
     }
 
     /// Removes messages from rooms, and notifies their members.

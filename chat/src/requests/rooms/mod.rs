@@ -1,23 +1,23 @@
 //! Rooms: `join`, `leave`, `set` and `end` change them; `rooms` and `members` list them. [`changes`] has the rules.
 
-use changes::RoomRequest;
-
-use super::arguments::{BadArguments, given, no_args, page, required};
+use super::arguments::{BadArguments, no_args, page, required};
 use super::change::Change;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::features::Feature;
+use crate::grammar::field::given;
+use crate::grammar::{DataLine, ErrCode, Refusal, split_field};
 use crate::limits::TOPIC_BYTES_MAX;
+use crate::storage::Storage;
 use crate::types::room::{parse_access, parse_topic_by, parse_yes_or_no};
-use crate::{
-    AccountId, Choice, DataLine, ErrCode, Feature, Level, Name, Refusal, Room, RoomChange, Storage, Text, split_field,
-};
+use crate::types::{AccountId, Choice, Level, Name, Room, RoomChange, Text};
+use changes::RoomRequest;
 
 pub(crate) mod abandoned;
 pub(crate) mod archive;
 pub(crate) mod changes;
 pub(crate) mod groups;
-pub(crate) mod membership;
 pub(crate) mod messages;
-pub(crate) mod ownership;
+mod ownership;
 pub(super) mod plan;
 
 pub(super) const JOIN: Op = Op {

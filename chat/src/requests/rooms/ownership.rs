@@ -4,7 +4,9 @@
 //! an owner that offers a room declines it too. The server cannot simply skip programs, because a program can use any account, and a person
 //! may want to own one room but not another.
 
-use crate::{AccountId, Choice, Feature, MemberRecord, Room, RoomMember, Storage};
+use crate::features::Feature;
+use crate::storage::Storage;
+use crate::types::{AccountId, Choice, MemberRecord, Room, RoomMember};
 
 /// Offers a room to the next account that joins it.
 pub(super) fn offer<S: Storage>(storage: &mut S, room: AccountId) -> Result<(), S::Error> {

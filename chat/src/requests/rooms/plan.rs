@@ -3,16 +3,17 @@
 //! The order of checks is that of the protocol: the room, the membership, the permission, the other account.
 
 use super::members_set_topic;
-use super::membership::{room, room_and_membership};
+use crate::core::access;
+use crate::core::context::{OrRefused, Refused, catch_refusal};
+use crate::core::membership::{room, room_and_membership};
+use crate::core::programs::refuse_program;
+use crate::core::quota::Quota;
+use crate::features::Feature;
+use crate::grammar::ErrCode;
 use crate::limits::ADDED_ROOMS_MAX;
-use crate::requests::choices;
-use crate::requests::integrations::access::refuse_program;
-use crate::rules::context::{OrRefused, Refused, catch_refusal};
+use crate::storage::Storage;
 use crate::types::room::access_word;
-use crate::{
-    AccountId, Departure, ErrCode, EventKind, Feature, Level, Name, Principal, Quota, Room, RoomChange, RoomMember,
-    Storage, Text,
-};
+use crate::types::{AccountId, Departure, EventKind, Level, Name, Principal, Room, RoomChange, RoomMember, Text};
 
 /// The plan for a request that is not refused.
 pub(super) enum Plan {
@@ -118,7 +119,7 @@ fn add<S: Storage>(
         return Ok(Plan::Stay(room));
     }
     refuse_program(storage, name)?;
-    if choices::has_blocked(storage, id, by.id)? {
+    if access::has_blocked(storage, id, by.id)? {
         return Err(Refused(ErrCode::Forbidden));
     }
     if storage.has_feature(Feature::RoomOrigins) && !may_readd {

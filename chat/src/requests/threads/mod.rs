@@ -1,13 +1,13 @@
 //! The requests that read threads, follow them, and keep their replies apart from the rest of a room.
 
 pub(crate) mod followers;
-pub(crate) mod links;
 
 use super::arguments::{id, id_and_text, id_list, page_by_id, required, strip_option};
 use super::change::Change;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::grammar::split_field;
 use crate::limits::{HISTORY_MESSAGES_MAX, THREAD_IDS_MAX, THREAD_PAGE_MAX};
-use crate::{Name, split_field};
+use crate::types::Name;
 use followers::FollowRequest;
 
 pub(super) const THREAD: Op = Op {

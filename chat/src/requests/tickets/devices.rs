@@ -8,16 +8,18 @@
 
 use std::fmt::{self, Write};
 
-use crate::grammar::number;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::{ErrCode, OkLine, Refusal, number, numbers, split_field};
 use crate::limits::DISPLAY_NAME_BYTES_MAX;
 use crate::requests::arguments::{BadArguments, required};
-use crate::requests::{Op, OpKind, ReplyShape, Request, numbers};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    ContactMethod, DisplayName, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage,
-    TicketDetails, TicketId, split_field,
-};
+use crate::requests::{Op, OpKind, ReplyShape, Request};
+use crate::storage::Storage;
+use crate::types::pager::ContactMethod;
+use crate::types::{DisplayName, MessageId, Name, Principal, TicketDetails, TicketId};
 
 pub(in crate::requests) const DEVICE: Op = Op {
     name: "device",

@@ -7,13 +7,14 @@
 
 use std::fmt::{self, Write};
 
-use crate::grammar::number;
-use crate::requests::numbers;
-use crate::rules::context::{ApplyContext, OrRefused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    DisplayName, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, TicketId,
-};
+use crate::core::context::{ApplyContext, OrRefused};
+use crate::core::effect::Effect;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::{ErrCode, OkLine, Refusal, number, numbers};
+use crate::storage::Storage;
+use crate::types::{DisplayName, MessageId, Name, Principal, TicketId};
 
 /// The ticket that a lingering connection had.
 #[derive(Clone, Debug, PartialEq, Eq)]

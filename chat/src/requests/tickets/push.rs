@@ -10,16 +10,18 @@
 use std::fmt::{self, Write};
 
 use super::shown_pushes;
+use crate::core::context::{ApplyContext, OrRefused, Refused};
+use crate::core::effect::Effect;
+use crate::core::outcome::Outcome;
+use crate::core::quota::Quota;
+use crate::core::rule::{ChangeKind, Cost, Rule};
+use crate::grammar::numbers::PUSH as PUSHES;
+use crate::grammar::{ErrCode, OkLine, Refusal, split_field};
 use crate::pager::chat_changes;
 use crate::requests::arguments::BadArguments;
-use crate::requests::numbers::PUSH as PUSHES;
 use crate::requests::{Op, OpKind, ReplyShape, Request};
-use crate::rules::context::{ApplyContext, OrRefused, Refused};
-use crate::rules::rule::{ChangeKind, Cost, Rule};
-use crate::{
-    AccountId, Device, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, PushKey, Quota, Refusal, Storage,
-    Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
-};
+use crate::storage::{Storage, Subscribed};
+use crate::types::{AccountId, Device, MessageId, Name, Principal, PushKey, Subscription, SubscriptionId, TicketHash};
 
 const KEY: &str = "key";
 const END: &str = "end";

@@ -5,9 +5,12 @@
 //! |cleared|52:790,60:790    these notifications are replaced, read or too old
 //! ```
 
+use crate::core::outcome::Outcome;
+use crate::grammar::Millis;
 use crate::limits::SHOWN_PUSHES_MAX;
 use crate::storage::encoding::encode_fields;
-use crate::{AccountId, MessageId, Millis, Outcome, Row, Storage, Subscribed, Subscription, SubscriptionId};
+use crate::storage::{Row, Storage, Subscribed};
+use crate::types::{AccountId, MessageId, Subscription, SubscriptionId};
 
 /// The leader's record of the messages that devices show.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,8 +2,7 @@
 //!
 //! Code is what stands between backticks, as in the web client. Each function takes time in proportion to the length of the text.
 
-use super::scripts::{is_cjk_punctuation, is_unspaced};
-use crate::Fenced;
+use crate::types::{Fenced, is_cjk_punctuation, is_unspaced};
 
 const LINE_BREAK: char = '\u{2028}';
 

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use super::{BETWEEN_MENTIONS, BETWEEN_NAMES, Mentions};
+use super::{BETWEEN_MENTIONS, BETWEEN_NAMES};
 use crate::grammar::number;
 use crate::types::name::ALL;
-use crate::{AccountId, Name};
+use crate::types::{AccountId, Mentions, Name};
 
 /// The name of whoever is on call in the message's own room.
 pub const ON_CALL: &str = "oncall";

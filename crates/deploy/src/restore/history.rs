@@ -6,7 +6,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use chat::{Change, Command, PhoneEntry, Pushed};
+use chat::pager::PhoneEntry;
+use chat::{Change, Command, Pushed};
 use plainsong_consensus::{Body, Entry, Index, Term};
 use plainsong_replica::machine::payload;
 use plainsong_storage::series::Extent;

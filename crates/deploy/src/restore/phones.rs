@@ -1,6 +1,7 @@
 //! Finds the phones in a restored state that the present config would not ring.
 
-use chat::{ContactMethod, NtfyServer, Storage, comma_separated};
+use chat::pager::{ContactMethod, NtfyServer};
+use chat::{Storage, comma_separated};
 use plainsong_server::config::Config;
 
 /// Returns a warning for each service whose phones need a new test. `saved` is the config in the backup, if it has one.
@@ -59,8 +60,9 @@ pub(super) fn warnings<S: Storage>(
 
 #[cfg(test)]
 mod tests {
+    use chat::pager::{Contact, Contacts, NtfyServers};
     use chat::prelude::*;
-    use chat::{Account, AccountId, Contact, Contacts, Name, NtfyServers};
+    use chat::{Account, AccountId, Name};
     use plainsong_testkit::MapStorage;
 
     use super::*;

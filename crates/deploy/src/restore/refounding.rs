@@ -7,7 +7,8 @@
 use std::collections::BTreeSet;
 use std::time::SystemTime;
 
-use chat::{AccountChange, Command, Key, LeaderEntry, Millis, Name};
+use chat::pager::LeaderEntry;
+use chat::{AccountChange, Command, Key, Millis, Name};
 use plainsong_command::{Exit, Failure};
 use plainsong_consensus::{Batch, Body, Boot, ClusterId, Entry, Incarnation, Member, Recovered, refound};
 use plainsong_replica::machine::payload::{self, Origin};

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use plainsong_command::output::{self, confirm};
 use plainsong_command::report::Report;
 use plainsong_command::{Exit, Failure, block_on};
-use plainsong_replica::paging::finding::Finding;
+use plainsong_replica::on_call::finding::Finding;
 use plainsong_server::config::Config;
 
 use super::record;

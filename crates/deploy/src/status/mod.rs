@@ -20,7 +20,7 @@ use futures_util::future::join_all;
 use plainsong_command::access::{Servers, via};
 use plainsong_command::report::{Report, ask, links};
 use plainsong_command::{Exit, Failure, block_on, follow_up, output};
-use plainsong_replica::paging::finding::Finding;
+use plainsong_replica::on_call::finding::Finding;
 use plainsong_replica::replica::cluster::foreign::{FOREIGN_REPLICA_DETAIL, LEFT_BEHIND_DETAIL};
 use plainsong_server::config::{Config, FIREWALL_FILE, PACKAGED_FILE};
 use plainsong_server::server::host_files::{ARCHIVE_SET_ASIDE_DETAIL, SET_ASIDE_DETAIL};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use plainsong_command::access::routes;
 use plainsong_command::output;
 use plainsong_command::report::Report;
-use plainsong_replica::paging::finding::{Finding, Level};
+use plainsong_replica::on_call::finding::{Finding, Level};
 use plainsong_replica::replica::cluster::health::{
     HOLD_DETAIL, PAGING_DETAIL, PAGING_SETUP_DETAIL, PAGING_WARNINGS_DETAIL,
 };

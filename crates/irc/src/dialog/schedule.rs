@@ -35,7 +35,7 @@ impl Dialog {
                     parts.push(format!("paging hours hold only {scope}"));
                 }
                 DataLine::Hold { reason, until } => {
-                    let held = if reason == chat::HoldReason::Hours.as_str() { held_by_hours } else { "pages" };
+                    let held = if reason == chat::pager::HoldReason::Hours.as_str() { held_by_hours } else { "pages" };
                     parts.push(format!("{held} are held {}", until_in_utc(until)));
                 }
                 _ => {}

@@ -1,6 +1,7 @@
 //! Puts the events of an incident into words, because neither format of an export has incidents.
 
-use chat::{Fact, Facts, IncidentEvent, MessageId, Millis, PageResult, Storage};
+use chat::pager::{IncidentEvent, PageResult};
+use chat::{Fact, Facts, MessageId, Millis, Storage};
 
 /// Returns the facts of a message, except for reactions, with its archived events in their place. For an incident, it also returns lines
 /// about its severity, and about events that were not kept.

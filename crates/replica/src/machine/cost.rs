@@ -4,7 +4,8 @@ use plainsong_consensus::{Body, Entry};
 
 use super::apply::{ErrorOf, MachineStorage};
 use super::payload;
-use chat::{AccountChange, AccountId, Command, IdRange, LeaderEntry, LeaderRecord, Mentions, Name, Storage};
+use chat::pager::{LeaderEntry, LeaderRecord};
+use chat::{AccountChange, AccountId, Command, IdRange, Mentions, Name, Storage};
 
 /// Returns an upper bound for the number of messages that applying `entry` reads, changes or deletes. Its running time does not depend on
 /// the size of a mailbox.

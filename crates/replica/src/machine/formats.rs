@@ -19,7 +19,8 @@
 
 use std::sync::OnceLock;
 
-use chat::{AccountChange, Command, FLOOR_FORMAT, Feature, LeaderEntry, LeaderRecord, NEWEST_FORMAT};
+use chat::pager::{LeaderEntry, LeaderRecord};
+use chat::{AccountChange, Command, FLOOR_FORMAT, Feature, NEWEST_FORMAT};
 use plainsong_consensus::Format;
 
 /// The oldest format at which a cluster serves. Every replica that passes the handshake reads it.

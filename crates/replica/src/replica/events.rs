@@ -91,11 +91,11 @@ pub enum Event {
     /// The request that sends a Web Push notification to this subscription has ended.
     PushEnded(Subscriber, PushEnd),
     /// The command for this page has ended.
-    PageCommandEnded(PageId, chat::PageResult),
+    PageCommandEnded(PageId, chat::pager::PageResult),
     /// `oncall.command` cannot be started for this reason or, with `None`, can be started again.
     PageCommandChecked(Option<&'static str>),
     /// A request to the watchdog has ended, with this failure if any. A URL that is refused or unknown counts as an invalid token.
-    WatchdogAnswered(Option<chat::ServiceFailure>),
+    WatchdogAnswered(Option<chat::pager::ServiceFailure>),
     /// A result from the thread that calls ntfy and Pushover.
     Phone(PhoneEvent),
     /// A result that concerns the entries which this replica or a peer has kept.

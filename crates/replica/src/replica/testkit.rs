@@ -3,7 +3,8 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{ContactMethod, Name};
+use chat::Name;
+use chat::pager::ContactMethod;
 use plainsong_consensus::mode::Core;
 use plainsong_consensus::{
     Base, Body, Boot, ClusterId, Entry, Format, Founding, FoundingState, HardState, Incarnation, Index, Member,

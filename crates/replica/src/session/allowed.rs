@@ -1,9 +1,7 @@
 //! Checks which requests a connection may send, depending on how it logged in.
 
-use chat::{
-    Change, ChoiceAction, ChoiceRequest, ErrCode, HoldChange, PagingRequest, PagingSetting, Password, ProfileChange,
-    Refusal, Request,
-};
+use chat::pager::{HoldChange, PagingRequest, PagingSetting};
+use chat::{Change, ChoiceAction, ChoiceRequest, ErrCode, Password, ProfileChange, Refusal, Request};
 use jiff::tz::TimeZone;
 
 use super::core::{SessionCore, Ticket};

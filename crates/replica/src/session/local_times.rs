@@ -1,8 +1,9 @@
 //! Converts the local times in a request, such as `2027-01-12T22:00[Europe/Berlin]`, to UTC. The parser has no time zone database, and the
 //! log must not depend on one.
 
+use chat::pager::LocalStart;
 use chat::requests::{self, numbers};
-use chat::{LocalStart, Millis, Parsed, Refusal};
+use chat::{Millis, Parsed, Refusal};
 
 use super::allowed::time_zone;
 use crate::time_zones::{signed, to_unix};

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
+use chat::pager::{Contact, ContactMethod, PageResult, PhoneKey, PhonePage};
 use chat::{
-    AccountId, Answer, ByeCode, Command, Contact, ContactMethod, Credential, ErrCode, File, FileHash, IdRange, Key,
-    MessageId, Name, NoteCode, Outcome, PageResult, PhoneKey, PhonePage, PushKey, Query, ReadMark, Reply, RetryCode,
-    Subscription, Text, TypingNotice, split_field,
+    AccountId, Answer, ByeCode, Command, Credential, ErrCode, File, FileHash, IdRange, Key, MessageId, Name, NoteCode,
+    Outcome, PushKey, Query, ReadMark, Reply, RetryCode, Subscription, Text, TypingNotice, split_field,
 };
 
 use crate::session::delivery::backlog::Missed;
@@ -154,7 +154,7 @@ pub enum SessionResponse {
     /// The answer to [`SessionOp::PagingServices`].
     PagingServices(Box<PagingServices>),
     /// The answer to [`SessionOp::PagingVerdict`], with the problems first.
-    PagingVerdict(Vec<crate::paging::finding::Finding>),
+    PagingVerdict(Vec<crate::on_call::finding::Finding>),
     /// Confirms the logout that [`SessionOp::Leave`] requested.
     Left,
     /// The time that [`SessionOp::Time`] requested.

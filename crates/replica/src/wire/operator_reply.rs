@@ -10,7 +10,7 @@ use chat::{
 use super::fields;
 use super::forget::ForgetStatus;
 use super::operator::{LeaderChange, OperatorRequest};
-use crate::paging::finding::Finding;
+use crate::on_call::finding::Finding;
 
 /// The result of an operator's request, for the requests that have one besides their verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,7 +1,8 @@
 //! The lines with which replicas send pages for each other.
 
 use bytes::BytesMut;
-use chat::{AccountId, ContactMethod, MessageId, Name, PageResult, ServiceFailure, Step};
+use chat::pager::{ContactMethod, PageResult, ServiceFailure, Step};
+use chat::{AccountId, MessageId, Name};
 use plainsong_consensus::Term;
 
 use super::fields::{PeerField, PeerFields, put};
@@ -31,7 +32,7 @@ pub struct HealthReport {
     pub pushover: ServiceState,
     /// Why the last request to the watchdog has failed. Only the leader says.
     pub watchdog: Option<ServiceFailure>,
-    /// The [`chat::Contact::proven_at`] of the phones whose key Pushover has refused.
+    /// The [`chat::pager::Contact::proven_at`] of the phones whose key Pushover has refused.
     pub invalid_keys: Vec<u64>,
 }
 

@@ -11,7 +11,7 @@
 //! [warning] BackupLate
 //! ```
 
-use chat::{LonePage, PageLine, Severity, WaitingIncidents, contains_words, shorten};
+use chat::pager::{LonePage, PageLine, Severity, WaitingIncidents, contains_words, shorten};
 use plainsong_replica::replica::paging::{Page, logged_id};
 
 use crate::text::{LINE_SEPARATOR, without_markup};

@@ -4,7 +4,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use chat::{BadName, ContactMethod, Name};
+use chat::pager::ContactMethod;
+use chat::{BadName, Name};
 use hyper::Uri;
 use plainsong_replica::wire::paging::PagingSetup;
 use serde::{Deserialize, Serialize};

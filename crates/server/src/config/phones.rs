@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
-use chat::ContactMethod;
+use chat::pager::ContactMethod;
 use serde::{Deserialize, Serialize};
 
 use super::check::Violation;

@@ -40,7 +40,7 @@ pub(super) fn settings(
 ) -> ForgetSettings {
     // Damage to these rows must not keep the replica from starting. The next `forget` entry writes them again.
     let unreadable = |error: StorageError| log::error!("the records of forgetting cannot be read: {error}");
-    let recovered_at = chat::last_recovery(state).map_err(unreadable).ok().flatten();
+    let recovered_at = chat::pager::last_recovery(state).map_err(unreadable).ok().flatten();
     ForgetSettings {
         interval: from_config::forget_interval(&config.log),
         requested: ForgetRecord::newest(state).map_err(unreadable).ok().flatten(),

@@ -12,7 +12,8 @@ mod scenarios;
 
 use std::cmp::Reverse;
 
-use chat::{ContactMethod, FIRST_DRAFT_INDEX, MessageId, PagingStorage as _, Quota, ServiceFailure, Urgency};
+use chat::pager::{ContactMethod, FIRST_DRAFT_INDEX, PagingStorage as _, ServiceFailure, Urgency};
+use chat::{MessageId, Quota};
 use fastrand::Rng;
 use plainsong_replica::machine::MachineStorage as _;
 use plainsong_replica::replica::paging::channels::Content;

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use chat::ContactMethod;
+use chat::pager::ContactMethod;
 use fastrand::Rng;
 use plainsong_consensus::Mode;
 use plainsong_replica::session::Recoveries;

@@ -2,7 +2,8 @@
 
 use std::collections::VecDeque;
 
-use chat::{Arrival, Millis};
+use chat::Millis;
+use chat::pager::Arrival;
 use plainsong_replica::session::Recoveries;
 use plainsong_replica::session::messages::SessionId;
 

@@ -1,6 +1,6 @@
 //! Directed tests of paging alone. All invariants are checked in them too.
 
-use chat::ContactMethod;
+use chat::pager::ContactMethod;
 
 use super::plan::{Keying, Monitor};
 use super::*;

@@ -28,7 +28,8 @@ mod retries;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use chat::{ConfirmedPage, ContactMethod, Effect, Fact, MessageId, PageResult, Subscription, SubscriptionId, Urgency};
+use chat::pager::{ConfirmedPage, ContactMethod, PageResult, Urgency};
+use chat::{Effect, Fact, MessageId, Subscription, SubscriptionId};
 use plainsong_consensus::{Boot, Index, Member, Term};
 use plainsong_replica::replica::paging::{Page, PageId};
 

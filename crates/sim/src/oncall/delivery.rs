@@ -1,7 +1,8 @@
 //! Runs the commands and pushes of pages, and shows their beginnings and ends to the checker.
 
+use chat::pager::{Due, PageResult};
 use chat::prelude::*;
-use chat::{Answer, Due, Name, PageResult, Subscribed, SubscriptionId};
+use chat::{Answer, Name, Subscribed, SubscriptionId};
 use plainsong_replica::machine::MachineStorage as _;
 use plainsong_replica::replica::events::{Event as ReplicaEvent, StateEvent};
 use plainsong_replica::replica::notifications::pushes::PushEnd;

@@ -1,6 +1,7 @@
 //! The faults that concern only paging: commands and services that break, forged taps, and changes to accounts.
 
-use chat::{AccountChange, Command, Key, ServiceFailure};
+use chat::pager::ServiceFailure;
+use chat::{AccountChange, Command, Key};
 use plainsong_replica::replica::events::Event as ReplicaEvent;
 use plainsong_replica::wire::operator::OperatorRequest;
 

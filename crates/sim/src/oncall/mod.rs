@@ -16,7 +16,7 @@ mod verdicts;
 
 use std::ops::Range;
 
-use chat::ContactMethod;
+use chat::pager::ContactMethod;
 
 pub use delivery::ChannelEnd;
 pub use faults::CommandState;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat::Name;
 use plainsong_replica::machine::MachineStorage as _;
-use plainsong_replica::paging::finding::Finding;
+use plainsong_replica::on_call::finding::Finding;
 
 use super::COMMAND_ROOMS;
 use crate::checkers::{Problem, Untried, ensure};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chat::ServiceId;
+use chat::pager::ServiceId;
 use plainsong_replica::replica::paging::channels::{Button, Content};
 
 use super::services::CALL_TIMEOUT;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chat::{ContactMethod, PageResult, ServiceFailure, ServiceId};
+use chat::pager::{ContactMethod, PageResult, ServiceFailure, ServiceId};
 use plainsong_replica::replica::events::Event as ReplicaEvent;
 use plainsong_replica::replica::paging::PageId;
 use plainsong_replica::replica::paging::channels::{Call, CallAnswer, CallId, Content, PhoneAction, PhoneEvent};

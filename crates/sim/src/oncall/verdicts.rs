@@ -2,7 +2,7 @@
 //!
 //! Holds: A listed room that cannot page fails the checks within two minutes, before any alert needs it.
 
-use chat::ServiceFailure::{Broken, Certificate, InvalidToken, NoAnswer};
+use chat::pager::ServiceFailure::{Broken, Certificate, InvalidToken, NoAnswer};
 use plainsong_replica::replica::paging::channels::Content;
 
 use super::services::ServiceState::{self, Fails, Hangs, Unreachable, Works};

@@ -5,7 +5,8 @@
 
 use std::collections::VecDeque;
 
-use chat::{Arrival, Millis, Says, SenderKind};
+use chat::Millis;
+use chat::pager::{Arrival, Says, SenderKind};
 
 use super::{ANSWER_TIMEOUT, PASSWORD, TERMINALS};
 use crate::checkers::{Post, Principal, SenderTime};

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use chat::{Alert, DataLine, MessageId};
+use chat::pager::Alert;
+use chat::{DataLine, MessageId};
 use plainsong_client::{ChatEvent, PageOutcome, PageResult, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 

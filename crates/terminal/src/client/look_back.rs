@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use chat::{DataLine, Millis, OkLine, Urgency};
+use chat::pager::Urgency;
+use chat::{DataLine, Millis, OkLine};
 use plainsong_client::{Message, Reply};
 
 use super::cards::{severity_label, title_of_text};

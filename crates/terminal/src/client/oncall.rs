@@ -1,9 +1,7 @@
 //! Describes the events and replies of on-call paging in words. This module is pure. Callers escape its lines for the terminal.
 
-use chat::{
-    Code, DataLine, EventDetail, HoldReason, MessageEvent, MessageId, Millis, OkLine, Severity, SkipCause,
-    TriggerResult, Urgency,
-};
+use chat::pager::{HoldReason, Severity, SkipCause, TriggerResult, Urgency};
+use chat::{Code, DataLine, EventDetail, MessageEvent, MessageId, Millis, OkLine};
 use plainsong_client::{AckExpiry, ChatEvent, Incident, IncidentDetails, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 

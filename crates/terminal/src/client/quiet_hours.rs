@@ -1,6 +1,7 @@
 //! Translates `/pause` and `/quiet` into the protocol's terms, and decides whether notifications are paused. This module is pure.
 
-use chat::{LocalStart, Millis, QuietHours, TimeSpan};
+use chat::pager::{LocalStart, TimeSpan};
+use chat::{Millis, QuietHours};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
 

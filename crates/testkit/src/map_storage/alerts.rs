@@ -1,6 +1,7 @@
 //! Keeps in memory the alerts beside messages.
 
-use chat::{AlertIdentity, AlertList, AlertStorage, AlertTracking, MessageId};
+use chat::MessageId;
+use chat::pager::{AlertIdentity, AlertList, AlertStorage, AlertTracking};
 
 use super::{MapResult, MapStorage};
 

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use chat::{AccountId, ContactStorage, Contacts, NtfyServers, PhoneLedger, RingingPage};
+use chat::AccountId;
+use chat::pager::{ContactStorage, Contacts, NtfyServers, PhoneLedger, RingingPage};
 
 use super::{MapResult, MapStorage};
 

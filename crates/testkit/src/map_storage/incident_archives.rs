@@ -2,10 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::{
-    AccountId, Fact, FactStorage as _, Feature, IncidentArchive, IncidentArchiveStorage, IncidentEvent,
-    IncidentPosition, MessageId, Millis,
-};
+use chat::pager::{IncidentArchive, IncidentArchiveStorage, IncidentEvent, IncidentPosition};
+use chat::{AccountId, Fact, FactStorage as _, Feature, MessageId, Millis};
 
 use super::{MapResult, MapStorage};
 

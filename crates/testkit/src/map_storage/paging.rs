@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use chat::{
-    AccountId, AlertArrivals, AlertId, Dedup, Duty, Feature, Incident, IncidentRecord, JobHeartbeat, JobName,
-    MessageId, Millis, PageRecord, PagingCondition, PagingRecordStorage, PagingStorage, RoomPaging, StorageBase as _,
-    TimerSummary,
+use chat::pager::{
+    AlertArrivals, AlertId, Dedup, Duty, Incident, IncidentRecord, JobHeartbeat, JobName, PageRecord, PagingCondition,
+    PagingRecordStorage, PagingStorage, RoomPaging, TimerSummary,
 };
+use chat::{AccountId, Feature, MessageId, Millis, StorageBase as _};
 
 use super::{MapResult, MapStorage};
 

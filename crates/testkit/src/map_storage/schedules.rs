@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use chat::{Absence, AccountId, DutyEventKind, DutyRecord, FeedKey, Millis, Roster, ScheduleStorage};
+use chat::pager::{Absence, DutyEventKind, DutyRecord, FeedKey, Roster, ScheduleStorage};
+use chat::{AccountId, Millis};
 
 use super::{MapResult, MapStorage};
 

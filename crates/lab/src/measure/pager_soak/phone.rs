@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use chat::PhonePage;
+use chat::pager::PhonePage;
 use drill::pass;
 use fastrand::Rng;
 use serde_json::Value;

@@ -53,7 +53,7 @@ impl Incident {
     /// Returns whether an echo had to ring, because it was still open after a wait in which an outage may have refused its recovery.
     fn has_outlasted_outage(&self, outages: &[Range<u64>]) -> bool {
         let began = self.triggered.unwrap_or_default();
-        let due = began + chat::ECHO_WAIT_MILLIS;
+        let due = began + chat::pager::ECHO_WAIT_MILLIS;
         self.resolved > Some(due) && outages.iter().any(|outage| outage.start < due && began < outage.end)
     }
 

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::{Answer, DraftChange, DraftEntry, DraftScope, Drafted, FIRST_DRAFT_INDEX, Millis, Query, Quota};
+use chat::pager::FIRST_DRAFT_INDEX;
+use chat::{Answer, DraftChange, DraftEntry, DraftScope, Drafted, Millis, Query, Quota};
 use plainsong_consensus::{ReplicaId, Term};
 
 use super::messages::KEPT_BYTES_MAX;

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{Gap, KeptAlert, KeptEntry, Millis, Urgency};
+use chat::pager::Urgency;
+use chat::{Gap, KeptAlert, KeptEntry, Millis};
 use plainsong_consensus::{Member, ReplicaId};
 
 use super::context::ALONE_AFTER;

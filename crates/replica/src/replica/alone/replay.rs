@@ -2,7 +2,8 @@
 
 use std::collections::VecDeque;
 
-use chat::{Command, KeptEntry, PhoneEntry};
+use chat::pager::PhoneEntry;
+use chat::{Command, KeptEntry};
 
 use super::context::{Cx, Source};
 use super::messages::KeptId;

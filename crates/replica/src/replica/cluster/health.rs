@@ -9,7 +9,7 @@ use super::condition;
 use super::foreign::LeftBehind;
 use super::peers::Peers;
 use crate::machine::FLOOR;
-use crate::paging::finding::{Finding, ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
+use crate::on_call::finding::{Finding, ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
 use crate::replica::context::Context;
 use crate::replica::disks::write_times::WriteTimes;
 use crate::replica::files::{FileStats, LOST_FILES_DETAIL};

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::{ContactMethod, ServiceFailure};
+use chat::pager::{ContactMethod, ServiceFailure};
 use plainsong_consensus::ReplicaId;
 
 use super::paging_setups::PagingSetups;
@@ -47,7 +47,7 @@ impl PagingHealth {
         self.reports.get(&id)
     }
 
-    /// Returns whether Pushover has refused the key of the phone with this [`chat::Contact::proven_at`].
+    /// Returns whether Pushover has refused the key of the phone with this [`chat::pager::Contact::proven_at`].
     pub fn is_invalid_key(&self, phone: u64) -> bool {
         self.reports.values().any(|report| report.invalid_keys.contains(&phone))
     }

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{ContactMethod, Name, comma_separated};
+use chat::pager::ContactMethod;
+use chat::{Name, comma_separated};
 use plainsong_consensus::ReplicaId;
 
-use crate::paging::finding::{Finding, Level};
+use crate::on_call::finding::{Finding, Level};
 use crate::wire::paging::{Channel, PagingSetup};
 
 /// Settings may differ for this long, because a change reaches one replica after the other.

@@ -4,10 +4,8 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{
-    ClusterCondition, ClusterReport, Command, LeaderEntry, LeaderRecord, Millis, ReportedIncident, ReportedState, Text,
-    comma_separated, reads,
-};
+use chat::pager::{ClusterCondition, ClusterReport, LeaderEntry, LeaderRecord, ReportedIncident, ReportedState};
+use chat::{Command, Millis, Text, comma_separated, reads};
 use plainsong_consensus::ReplicaId;
 
 use super::trouble::Trouble;

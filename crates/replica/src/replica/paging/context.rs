@@ -1,6 +1,7 @@
 //! The pager's access to its replica, and the tags by which its parts recognise replies.
 
-use chat::{AccountId, ContactMethod, LeaderEntry, Millis, PhoneEntry};
+use chat::pager::{ContactMethod, LeaderEntry, PhoneEntry};
+use chat::{AccountId, Millis};
 use plainsong_consensus::{ReplicaId, Term};
 
 use super::channels::calls::Content;

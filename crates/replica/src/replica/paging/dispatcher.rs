@@ -10,10 +10,10 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{
-    AccountId, BundlingPause, ContactMethod, DueWork, LeaderEntry, MessageId, Millis, PageReport, PageResult,
-    SHORT_PAUSE_MILLIS, Step, SubscriptionId, Urgency,
+use chat::pager::{
+    BundlingPause, ContactMethod, DueWork, LeaderEntry, PageReport, PageResult, SHORT_PAUSE_MILLIS, Step, Urgency,
 };
+use chat::{AccountId, MessageId, Millis, SubscriptionId};
 use plainsong_consensus::Term;
 
 use super::page::{PageCounts, PageId};

@@ -1,16 +1,17 @@
 //! Compares what the log says about a room's hold and its person on call with the schedule and the clock.
 
-use chat::{
-    AccountId, ContactMethod, DueWork, Handoff, HoldReason, LeaderEntry, LeaderRecord, LocalStart, Millis, Name,
-    PagingWay, Schedule, ScheduleNews, Text, convert_notice_times, reads,
+use chat::pager::{
+    ContactMethod, DueWork, Handoff, HoldReason, LeaderEntry, LeaderRecord, LocalStart, PagingWay, Schedule,
+    ScheduleNews,
 };
+use chat::{AccountId, Millis, Name, Text, convert_notice_times, reads};
 
 use super::verdict::{Verdict, cluster_findings};
 use super::{Cx, Pager, Tag, now};
-use crate::paging::finding::Finding;
-use crate::paging::holds::{hold_at, next_change};
-use crate::paging::order::Order;
-use crate::paging::schedule_changes::{describe_absence, find_news, personalise, warn_of_skips};
+use crate::on_call::finding::Finding;
+use crate::on_call::holds::{hold_at, next_change};
+use crate::on_call::order::Order;
+use crate::on_call::schedule_changes::{describe_absence, find_news, personalise, warn_of_skips};
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, TaskReply};
 use crate::time_zones::{find_zone, signed};
@@ -204,7 +205,7 @@ fn in_utc(time: Millis) -> Option<LocalStart> {
 
 #[cfg(test)]
 mod tests {
-    use chat::{Announced, Duty, Hold, PagingHours, RoomPaging, Shifts};
+    use chat::pager::{Announced, Duty, Hold, PagingHours, RoomPaging, Shifts};
 
     use super::*;
 
@@ -289,7 +290,7 @@ mod tests {
         let records =
             |schedule: &Schedule| review(schedule, |_| ScheduleNews::default(), Vec::new, time("2027-10-20")).records;
         assert_eq!(records(&schedule), []);
-        schedule.paging.overrides.push(chat::Override {
+        schedule.paging.overrides.push(chat::pager::Override {
             account: AccountId(1),
             from: time("2027-10-21"),
             until: time("2027-10-22"),
@@ -304,7 +305,7 @@ mod tests {
     #[test]
     fn planned_maintenance_wakes_the_leader_only_before_it_is_due() {
         let since = time("2027-10-20");
-        let planned = vec![chat::Maintenance { by: AccountId(1), since, until: time("2027-10-21") }];
+        let planned = vec![chat::pager::Maintenance { by: AccountId(1), since, until: time("2027-10-21") }];
         let schedule = weekly(Duty { on_call: Some(AccountId(1)), handoff_version: 7, planned, ..Duty::default() });
         let next = |at| review(&schedule, |_| ScheduleNews::default(), Vec::new, at).next;
         assert_eq!([Millis(since.0 - 1), since].map(next), [Some(since), Some(time("2027-10-25T07:00Z"))]);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{ContactMethod, PageResult, ServiceFailure};
+use chat::pager::{ContactMethod, PageResult, ServiceFailure};
 use plainsong_consensus::{ReplicaId, Term};
 
 use super::channels::PUSHOVER_PAUSE;

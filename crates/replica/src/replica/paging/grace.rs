@@ -2,7 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{JobHeartbeat, LeaderRecord, Millis};
+use chat::Millis;
+use chat::pager::{JobHeartbeat, LeaderRecord};
 
 use super::context::{Cx, now};
 

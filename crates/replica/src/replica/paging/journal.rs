@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use chat::AccountId;
 use chat::limits::STEPS_PER_ENTRY_MAX;
-use chat::{AccountId, LeaderEntry};
+use chat::pager::LeaderEntry;
 
 /// No unlisted room begins to write while the entries in flight change this many incidents and heartbeats. Every other write
 /// of the cluster waits while they are applied.

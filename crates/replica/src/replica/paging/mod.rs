@@ -44,7 +44,8 @@ pub(super) mod watch;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use chat::{AccountId, Command, Due, DueWork, Effect, Handoff, Incident, LeaderEntry, Millis, Step, Timer, reads};
+use chat::pager::{Due, DueWork, Handoff, Incident, LeaderEntry, Step, Timer};
+use chat::{AccountId, Command, Effect, Millis, reads};
 use plainsong_consensus::Term;
 
 use crate::replica::events::Action;

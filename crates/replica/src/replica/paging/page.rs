@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{MessageId, Name, PageSummary, PushKey, Subscription};
+use chat::pager::PageSummary;
+use chat::{MessageId, Name, PushKey, Subscription};
 
 /// Identifies a page among those that this process has begun.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -38,7 +39,7 @@ pub struct Page {
 
 /// Returns the id of an incident, unless only a draft has it.
 pub fn logged_id(incident: MessageId) -> Option<MessageId> {
-    (incident.0 < chat::FIRST_DRAFT_INDEX).then_some(incident)
+    (incident.0 < chat::pager::FIRST_DRAFT_INDEX).then_some(incident)
 }
 
 /// A page for one browser.

@@ -4,11 +4,12 @@
 
 use std::ops::Range;
 
-use chat::{DueTest, Millis, PagedPerson, TESTED_DAYS, Team};
+use chat::Millis;
+use chat::pager::{DueTest, PagedPerson, TESTED_DAYS, Team};
 use jiff::tz::TimeZone;
 
 use super::duty::zone_of;
-use crate::paging::order::Order;
+use crate::on_call::order::Order;
 use crate::time_zones::{find_zone, signed, to_local};
 use crate::wire::paging::Channel;
 
@@ -70,7 +71,8 @@ pub(super) fn find_due(team: &Team, channels: &[Channel], now: Millis) -> Option
 
 #[cfg(test)]
 mod tests {
-    use chat::{AccountId, ContactMethod, Name, PagedPhone, RoomPaging, Schedule, Shifts, TestRequest};
+    use chat::pager::{ContactMethod, PagedPhone, RoomPaging, Schedule, Shifts, TestRequest};
+    use chat::{AccountId, Name};
 
     use super::*;
 

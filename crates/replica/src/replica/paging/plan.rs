@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::{AccountId, DueWork, Incident, LeaderRecord, Millis, PageReport, PageResult, Step};
+use chat::pager::{DueWork, Incident, LeaderRecord, PageReport, PageResult, Step};
+use chat::{AccountId, Millis};
 
-use crate::paging::order::Order;
+use crate::on_call::order::Order;
 
 /// A timer that starts further in the future than this many milliseconds shows that the clocks were set back.
 pub(super) const CLOCK_TOLERANCE_MILLIS: u64 = 500;

@@ -1,6 +1,7 @@
 //! Why the pager sends, delays or skips a page. The server logs these reasons, and the simulator verifies them.
 
-use chat::{AccountId, BundlingPause, MessageId, Millis, ServiceFailure, Urgency};
+use chat::pager::{BundlingPause, ServiceFailure, Urgency};
+use chat::{AccountId, MessageId, Millis};
 
 use super::page::PageId;
 

@@ -11,7 +11,8 @@
 
 use std::collections::BTreeSet;
 
-use chat::{AccountId, ContactMethod, LeaderEntry, PageResult, ServiceFailure, reads};
+use chat::pager::{ContactMethod, LeaderEntry, PageResult, ServiceFailure};
+use chat::{AccountId, reads};
 use plainsong_consensus::Term;
 
 use super::dispatcher::OpenPage;

@@ -4,14 +4,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use chat::limits::STEPS_PER_ENTRY_MAX;
-use chat::{
-    AccountId, ContactMethod, LeaderRecord, Millis, PageResult, ServiceFailure, Step, Unreached, UnreachedIncident,
-};
+use chat::pager::{ContactMethod, LeaderRecord, PageResult, ServiceFailure, Step, Unreached, UnreachedIncident};
+use chat::{AccountId, Millis};
 
 use super::channels::PUSHOVER_PAUSE;
 use super::context::Cx;
 use super::page::PageId;
-use crate::paging::order::Order;
+use crate::on_call::order::Order;
 use crate::wire::paging::PageRequest;
 
 /// The seconds before each retry. They stay short for 45 seconds, and start over when a probe finds that the service is back.

@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{
-    ConfirmedPage, ContactState, MessageId, PageResult, PhonePage, ServiceFailure, Step, SubscriptionId, reads,
-};
+use chat::pager::{ConfirmedPage, ContactState, PageResult, PhonePage, ServiceFailure, Step};
+use chat::{MessageId, SubscriptionId, reads};
 use plainsong_consensus::ReplicaId;
 
 use super::channels::command::WaitingCommand;

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use chat::{BundlingPause, Incident, LeaderRecord, MessageId, Name, PageResult, RoomPaging, Schedule, Step, Urgency};
+use chat::pager::{BundlingPause, Incident, LeaderRecord, PageResult, RoomPaging, Schedule, Step, Urgency};
+use chat::{MessageId, Name};
 
 use super::channels::command::{CommandChannel, WaitingCommand};
 use super::dispatcher::Dispatch;
@@ -254,13 +255,13 @@ fn a_room_is_not_checked_before_it_is_due() {
 
 #[test]
 fn the_owner_is_told_once_and_only_if_a_target_is_skipped() {
-    let skip = chat::Skip { target: AccountId(9), person: None, cause: chat::SkipCause::Gone };
+    let skip = chat::pager::Skip { target: AccountId(9), person: None, cause: chat::pager::SkipCause::Gone };
     for (new_skips, concerned, told) in
         [(vec![], vec![2], vec![2]), (vec![skip], vec![2], vec![2, 1]), (vec![skip], vec![1], vec![1])]
     {
         let work = DueWork { new_skips, owner: Some(AccountId(1)), ..work(2, &[1, 2], Vec::new()) };
-        let news = chat::ScheduleNews { concerned: accounts(concerned), ..Default::default() };
-        assert_eq!(crate::paging::schedule_changes::warn_of_skips(news, &work).concerned, accounts(told));
+        let news = chat::pager::ScheduleNews { concerned: accounts(concerned), ..Default::default() };
+        assert_eq!(crate::on_call::schedule_changes::warn_of_skips(news, &work).concerned, accounts(told));
     }
 }
 

@@ -5,15 +5,16 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::{
-    AccountId, ContactMethod, Incident, Millis, Name, PageResult, PagedPerson, PagedPhone, PagingProblem,
-    RoomReadiness, ServiceFailure, TESTED_DAYS, Team, comma_separated, notice_time,
+use chat::pager::{
+    ContactMethod, Incident, PageResult, PagedPerson, PagedPhone, PagingProblem, RoomReadiness, ServiceFailure,
+    TESTED_DAYS, Team,
 };
+use chat::{AccountId, Millis, Name, comma_separated, notice_time};
 
 use super::phone_tests::Unproven;
-use crate::paging::finding::{Finding, Level};
-use crate::paging::order::Order;
-use crate::paging::skips;
+use crate::on_call::finding::{Finding, Level};
+use crate::on_call::order::Order;
+use crate::on_call::skips;
 use crate::replica::cluster::paging_health::PagingHealth;
 use crate::replica::context::Context;
 use crate::wire::paging::Channel;

@@ -4,15 +4,13 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{
-    Command, Effect, EventKind, Feature, HeldRooms, LeaderEntry, LeaderRecord, Millis, Name, PagingProblem,
-    RoomReadiness, ServiceFailure, reads,
-};
+use chat::pager::{HeldRooms, LeaderEntry, LeaderRecord, PagingProblem, RoomReadiness, ServiceFailure};
+use chat::{Command, Effect, EventKind, Feature, Millis, Name, reads};
 
 use super::phone_tests;
 use super::verdict::{Verdict, cluster_findings};
 use crate::machine::format_of;
-use crate::paging::finding::Finding;
+use crate::on_call::finding::Finding;
 use crate::replica::context::Context;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use chat::{Name, ServiceFailure};
+use chat::Name;
+use chat::pager::ServiceFailure;
 use plainsong_consensus::{ChangeVerdict, ReplicaId};
 
-use crate::paging::finding::Finding;
+use crate::on_call::finding::Finding;
 use crate::replica::Replica;
 use crate::replica::cluster::operators;
 use crate::replica::paging::Cx;

@@ -1,10 +1,11 @@
 //! The forms of `oncall` that need no membership. They show only who is on call now in a room that takes callers.
 
 use chat::limits::CALLABLE_ROOMS_MAX;
-use chat::{AccountId, CallableRoom, DataLine, Millis, Name, OkLine, reads};
+use chat::pager::CallableRoom;
+use chat::{AccountId, DataLine, Millis, Name, OkLine, reads};
 
 use super::context::{HandlerContext, HandlerResult};
-use crate::paging::order::Order;
+use crate::on_call::order::Order;
 
 /// Handles `oncall|#room` from somebody who is no member.
 pub async fn person_on_call(ctx: HandlerContext, room: Name, now: Millis) -> HandlerResult {

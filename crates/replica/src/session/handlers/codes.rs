@@ -1,10 +1,11 @@
 //! The handler for `codes`. Some released lines give a reason only as a text, and cannot get another field. A client looks that text up
 //! here, so it contains none of our wording.
 
-use chat::{ContactMethod, DataLine, OkLine, PageResult, ServiceFailure};
+use chat::pager::{ContactMethod, PageResult, ServiceFailure};
+use chat::{DataLine, OkLine};
 
 use super::context::{HandlerContext, HandlerResult};
-use crate::paging::finding::{ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
+use crate::on_call::finding::{ROOM_CANNOT_PAGE, ROOMS_CANNOT_PAGE};
 
 /// The texts of `note|LOGGED_OUT`.
 pub const ACCOUNT_CHANGED: &str = "the account was deleted or suspended, or has another password; you are logged out";

@@ -1,10 +1,13 @@
 //! The handler for `contact`.
 
 use bytes::BytesMut;
+use chat::pager::{
+    Contact, ContactAction, ContactChange, ContactMethod, ContactRequest, ContactState, OwnContacts, PageResult,
+    PhoneKey, PhonePage, ServiceId,
+};
 use chat::{
-    Change, Contact, ContactAction, ContactChange, ContactMethod, ContactRequest, ContactState, DataLine, ErrCode,
-    Name, OkLine, Outcome, OwnContacts, PageFields, PageResult, PasswordFingerprint, PhoneKey, PhonePage, Principal,
-    Refusal, Reply, ServiceId, TicketHash, reads,
+    Change, DataLine, ErrCode, Name, OkLine, Outcome, PageFields, PasswordFingerprint, Principal, Refusal, Reply,
+    TicketHash, reads,
 };
 use qrcodegen::{QrCode, QrCodeEcc};
 

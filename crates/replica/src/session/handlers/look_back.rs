@@ -1,7 +1,8 @@
 //! The handler for the forms of `incidents` that look back: `resolved` and `timeline`.
 
 use chat::limits::RESOLVED_INCIDENTS_LISTED_MAX;
-use chat::{AccountId, LookBack, LookBackAnswer, OkLine, reads};
+use chat::pager::{LookBack, LookBackAnswer};
+use chat::{AccountId, OkLine, reads};
 
 use super::context::{HandlerContext, HandlerResult};
 

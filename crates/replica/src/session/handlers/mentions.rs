@@ -10,7 +10,7 @@ use chat::{
 
 use super::context::{HandlerContext, HandlerResult};
 use super::operations::unexpected_answer;
-use crate::paging::order::Order;
+use crate::on_call::order::Order;
 
 /// Handles `mentions|id`: lists the `@` names in a message that may not have reached whom its writer meant.
 pub async fn check(ctx: HandlerContext, account: AccountId, id: MessageId) -> HandlerResult {

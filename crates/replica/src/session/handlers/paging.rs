@@ -2,16 +2,14 @@
 
 use bytes::BytesMut;
 use chat::limits::SHIFTS_MAX;
-use chat::{
-    AccountId, Callers, DataLine, ErrCode, HoursFor, IncidentScope, MessageId, Millis, Name, OkLine, OnCallDetails,
-    Reply, Schedule, Shifts, Skip, TargetKind, reads,
-};
+use chat::pager::{HoursFor, IncidentScope, OnCallDetails, Schedule, Shifts, Skip, TargetKind};
+use chat::{AccountId, Callers, DataLine, ErrCode, MessageId, Millis, Name, OkLine, Reply, reads};
 
 use super::callers;
 use super::context::{HandlerContext, HandlerResult};
-use crate::paging::holds;
-use crate::paging::order::{Order, Period};
-use crate::paging::schedule_changes::{HORIZON_MILLIS, name_in};
+use crate::on_call::holds;
+use crate::on_call::order::{Order, Period};
+use crate::on_call::schedule_changes::{HORIZON_MILLIS, name_in};
 use crate::session::messages::SessionOp;
 
 /// Handles `oncall`: prints a room's settings, and its on-call order at the time `at`, or now.

@@ -6,9 +6,10 @@ use std::ops::Range;
 
 use bytes::BytesMut;
 use chat::limits::SHIFTS_MAX;
+use chat::pager::{Absence, Period, Schedule, ScheduleChange};
 use chat::{
-    Absence, AccountId, Change, DataLine, ErrCode, IntegrationKey, Millis, Name, OkLine, Outcome, Period, Principal,
-    Read, Refusal, Reply, Schedule, ScheduleChange, ScheduleRequest, reads,
+    AccountId, Change, DataLine, ErrCode, IntegrationKey, Millis, Name, OkLine, Outcome, Principal, Read, Refusal,
+    Reply, ScheduleRequest, reads,
 };
 
 use super::callers::callable_rooms;
@@ -16,9 +17,9 @@ use super::changes::attempt;
 use super::context::{HandlerContext, HandlerResult};
 use super::integrations::hash;
 use super::operations::{unexpected_answer, written};
-use crate::paging::holds;
-use crate::paging::order::{Order, Stretch};
-use crate::paging::schedule_changes::{HORIZON_MILLIS, STEPS_MAX, name_in};
+use crate::on_call::holds;
+use crate::on_call::order::{Order, Stretch};
+use crate::on_call::schedule_changes::{HORIZON_MILLIS, STEPS_MAX, name_in};
 use crate::session::messages::SessionOp;
 
 /// A list that covers all of an account's rooms takes no further room once it has this many lines.

@@ -1,13 +1,14 @@
 //! The handler for `shifts`, which lists the coming shifts of a room's rotation, or of one that is not saved yet.
 
 use bytes::BytesMut;
-use chat::{AccountId, DataLine, Millis, OkLine, Schedule, ShiftsRequest, reads};
+use chat::pager::{Schedule, ShiftsRequest};
+use chat::{AccountId, DataLine, Millis, OkLine, reads};
 
 use super::context::{HandlerContext, HandlerResult};
 use super::paging::{write_rotation, write_shift};
-use crate::paging::order::Order;
-use crate::paging::rotation::Rotation;
-use crate::paging::schedule_changes::name_in;
+use crate::on_call::order::Order;
+use crate::on_call::rotation::Rotation;
+use crate::on_call::schedule_changes::name_in;
 
 pub async fn shifts(ctx: HandlerContext, account: AccountId, request: Box<ShiftsRequest>) -> HandlerResult {
     let now = ctx.now().await?;

@@ -1,8 +1,9 @@
 //! What `oncall` shows to members and to callers.
 
 use chat::limits::CALLABLE_ROOMS_MAX;
+use chat::pager::Duty;
 use chat::prelude::*;
-use chat::{Duty, Millis, Name};
+use chat::{Millis, Name};
 
 use crate::session::testkit::World;
 

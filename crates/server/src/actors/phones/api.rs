@@ -1,7 +1,7 @@
 //! The HTTP APIs of ntfy and Pushover. Pure.
 
 use bytes::Bytes;
-use chat::{ContactMethod, ServiceFailure, ServiceId};
+use chat::pager::{ContactMethod, ServiceFailure, ServiceId};
 use http_body_util::Full;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
 use hyper::http::{self, request::Builder};

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chat::{ContactMethod, PageResult, ServiceFailure, ServiceId};
+use chat::pager::{ContactMethod, PageResult, ServiceFailure, ServiceId};
 use http_body_util::BodyExt as _;
 use hyper::Response;
 use hyper::body::Incoming;

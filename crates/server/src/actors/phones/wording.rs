@@ -1,6 +1,6 @@
 //! The title, text and link of a notification, which are the same for both services. Pure.
 
-use chat::shorten;
+use chat::pager::shorten;
 use plainsong_replica::replica::paging::channels::Content;
 
 use crate::actors::page_text::PageText;

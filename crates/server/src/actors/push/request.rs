@@ -184,7 +184,7 @@ mod tests {
                 incidents: vec![MessageId(u64::MAX); INCIDENT_IDS_MAX],
                 escalate: Duration::from_secs(300),
                 is_retry: false,
-                summary: chat::PageSummary::default(),
+                summary: chat::pager::PageSummary::default(),
             };
             let plain = page_payload(&page);
             assert!(plain.len() <= PLAIN_BYTES_MAX, "{letter:?} takes {} bytes", plain.len());

@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{MessageId, MessageLink, Name, PageResult};
+use chat::pager::PageResult;
+use chat::{MessageId, MessageLink, Name};
 use plainsong_replica::replica::events::Event;
 use plainsong_replica::replica::paging::{Page, logged_id};
 use tokio::sync::mpsc::UnboundedSender;

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::io;
 use std::time::Duration;
 
-use chat::ServiceFailure;
+use chat::pager::ServiceFailure;
 use http_body_util::Full;
 use hyper::{Request, Uri};
 use plainsong_replica::replica::events::Event;

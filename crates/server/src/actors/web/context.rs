@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use chat::limits::KEYS_PER_ACCOUNT_MAX;
-use chat::{AccountId, Arrival, ErrCode, Key, Millis, Name, Reading, Refusal, RetryCode};
+use chat::pager::Arrival;
+use chat::{AccountId, ErrCode, Key, Millis, Name, Reading, Refusal, RetryCode};
 use hyper::body::Incoming;
 use plainsong_replica::replica::fair_use::user::User;
 use plainsong_replica::session::limits::pace::RateDecision;

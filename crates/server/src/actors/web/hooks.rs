@@ -1,7 +1,8 @@
 //! Serves `POST /hooks/<sender>/<key>`. [`crate::http::hooks`] reads the requests. Their URLs contain a key, so none may be logged.
 
 use bytes::Bytes;
-use chat::{Arrival, ErrCode, Key, KeyLogin, KeyPurpose, Name};
+use chat::pager::Arrival;
+use chat::{ErrCode, Key, KeyLogin, KeyPurpose, Name};
 use hyper::body::Incoming;
 use hyper::header::CONTENT_LENGTH;
 use hyper::http::request::Parts;

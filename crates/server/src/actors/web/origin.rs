@@ -4,7 +4,8 @@ use std::net::IpAddr;
 use std::os::fd::RawFd;
 use std::time::{Instant, SystemTime};
 
-use chat::{Arrival, Millis};
+use chat::Millis;
+use chat::pager::Arrival;
 use plainsong_platform::tcp;
 use plainsong_replica::session::Recoveries;
 

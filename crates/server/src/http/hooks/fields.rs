@@ -9,7 +9,7 @@
 use std::cell::OnceCell;
 use std::collections::VecDeque;
 
-use chat::shorten;
+use chat::pager::shorten;
 use serde_json::Value;
 
 use crate::http::posts::layout::shown;

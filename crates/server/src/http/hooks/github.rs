@@ -7,7 +7,8 @@
 //! Most events would only be noise, so all that are not named here are ignored. Gitea and Forgejo send GitHub's header and most of its
 //! fields.
 
-use chat::{Reading, shorten};
+use chat::Reading;
+use chat::pager::shorten;
 use serde_json::Value;
 
 use super::notification::Notification;

@@ -1,7 +1,8 @@
 //! What a hook has read, and the requests of the line protocol that carry it out.
 
+use chat::pager::{Alert, AlertList, Arrival, Dedup, Severity};
 use chat::requests::numbers::SEND;
-use chat::{Alert, AlertList, Arrival, Dedup, Key, KeyPurpose, Millis, Name, Reading, Severity};
+use chat::{Key, KeyPurpose, Millis, Name, Reading};
 
 use crate::http::posts::dedup::fit_dedup;
 use crate::http::posts::layout::{fit_parts, join_lines};

@@ -2,7 +2,8 @@
 //!
 //! Places in a body are JSON pointers, such as `/incident/state`. Words are compared without case, and a number counts as its digits.
 
-use chat::{Alert, AlertLink, Millis, Reading, Severity, contains_words};
+use chat::pager::{Alert, AlertLink, Severity, contains_words};
+use chat::{Millis, Reading};
 use serde_json::Value;
 
 use super::fields::telling_fields;

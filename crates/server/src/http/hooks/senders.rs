@@ -10,7 +10,8 @@ mod sns;
 use std::collections::BTreeMap;
 use std::convert::identity;
 
-use chat::{Reading, Severity, Urgency};
+use chat::Reading;
+use chat::pager::{Severity, Urgency};
 use serde_json::Value;
 
 use super::notification::Notification;

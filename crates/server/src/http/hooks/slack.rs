@@ -3,8 +3,9 @@
 //! A message is a recovery if all its attachments are green, or Uptime Kuma says so. Two checks must never get one id, because the recovery
 //! of one would close the incident of the other. So the id is the whole text without its word for the state, unless the layout is known.
 
+use chat::Reading;
 use chat::limits::LINE_BYTES_DEFAULT;
-use chat::{Reading, shorten};
+use chat::pager::shorten;
 use serde_json::Value;
 
 use super::notification::Notification;

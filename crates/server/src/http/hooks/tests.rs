@@ -124,7 +124,7 @@ fn an_alert_has_a_title_in_plain_words_a_severity_and_links() {
     ] {
         let [Notification { alert, .. }, _] = Sample::named(name).read();
         let severity = alert.severity.map(|word| word.to_string()).unwrap_or_default();
-        let links = Vec::from_iter(alert.links.iter().map(chat::AlertLink::name)).join(" ");
+        let links = Vec::from_iter(alert.links.iter().map(chat::pager::AlertLink::name)).join(" ");
         assert_eq!(format!("{}/{severity}/{links}", alert.title), expected);
     }
 }
@@ -197,9 +197,9 @@ fn the_query_says_where_the_fields_of_json_are() {
     let body = |status| json!({ "check": { "id": 7, "name": "DNS" }, "status": status, "level": "high" }).to_string();
     let firing = read(target, &body("down"));
     assert_eq!(change(&firing), Some(["trigger", "json:7", "DNS"].map(str::to_owned)));
-    assert_eq!(firing.alert.severity, chat::Severity::new("high"));
+    assert_eq!(firing.alert.severity, chat::pager::Severity::new("high"));
     assert_eq!(["FINE", "ok"].map(|status| read(target, &body(status)).reading), [Reading::Recovery, Reading::Alert]);
-    assert_eq!(read("json?severity=low", r#"{"title":"a"}"#).alert.severity, chat::Severity::new("low"));
+    assert_eq!(read("json?severity=low", r#"{"title":"a"}"#).alert.severity, chat::pager::Severity::new("low"));
 }
 
 #[test]

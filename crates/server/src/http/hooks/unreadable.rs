@@ -1,6 +1,7 @@
 //! Describes a body that is not in its sender's format. It may be the only sign of an outage, so it pages, and shows what it says.
 
-use chat::{Alert, Reading, shorten};
+use chat::Reading;
+use chat::pager::{Alert, shorten};
 use serde_json::Value;
 
 use super::fields::{before_secrets, telling_fields};

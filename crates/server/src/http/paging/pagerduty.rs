@@ -15,9 +15,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use chat::limits::ALERT_TITLE_BYTES_MAX;
-use chat::{
-    Alert, AlertLink, AlertList, Arrival, Dedup, ErrCode, Key, Name, Reading, Refusal, Reply, RetryCode, Severity,
-};
+use chat::pager::{Alert, AlertLink, AlertList, Arrival, Dedup, Severity};
+use chat::{ErrCode, Key, Name, Reading, Refusal, Reply, RetryCode};
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use hyper::{Response, StatusCode};
 use serde::Deserialize;

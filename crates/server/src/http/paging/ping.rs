@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
-use chat::{Arrival, ErrCode, JobName, Key, Name, Refusal, Severity, TimeSpan};
+use chat::pager::{Arrival, JobName, Severity, TimeSpan};
+use chat::{ErrCode, Key, Name, Refusal};
 use hyper::{Response, StatusCode};
 use percent_encoding::percent_decode_str;
 

@@ -18,7 +18,8 @@ mod parts;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use chat::{AlertList, ErrCode, Millis, Refusal, Severity, Urgency};
+use chat::pager::{AlertList, Severity, Urgency};
+use chat::{ErrCode, Millis, Refusal};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 

@@ -4,7 +4,8 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{Arrival, Millis};
+use chat::Millis;
+use chat::pager::Arrival;
 
 /// A request that is submitted this long after its arrival is late.
 const LATE_AFTER: Duration = Duration::from_millis(500);

@@ -1,6 +1,6 @@
 //! Reads what the colours of a Slack message's attachments say about an alert.
 
-use chat::Severity;
+use chat::pager::Severity;
 use serde_json::Value;
 
 /// A colour that has a meaning.

@@ -1,6 +1,7 @@
 //! Converts the deduplication key that a monitoring system sends over HTTP into one that fits the line protocol.
 
-use chat::{Dedup, Hex};
+use chat::Hex;
+use chat::pager::Dedup;
 use sha2::{Digest as _, Sha256};
 
 /// Returns the key itself if it fits the line protocol, and otherwise its hash. Returns `None` for an empty key.

@@ -23,7 +23,8 @@ pub mod submission;
 
 use bytes::Bytes;
 use chat::limits::LINE_BYTES_DEFAULT;
-use chat::{Alert, AlertList, Refusal, Severity, Text, shorten};
+use chat::pager::{Alert, AlertList, Severity, shorten};
+use chat::{Refusal, Text};
 use hyper::header::{ACCESS_CONTROL_EXPOSE_HEADERS, HeaderMap, HeaderName, HeaderValue, USER_AGENT};
 use hyper::{Response, StatusCode};
 

@@ -3,7 +3,8 @@
 
 use std::fmt;
 
-use chat::{AlertIdentity, AlertList, Arrival, Millis, Severity, TimeSpan};
+use chat::Millis;
+use chat::pager::{AlertIdentity, AlertList, Arrival, Severity, TimeSpan};
 use sha2::{Digest as _, Sha256};
 
 /// A hash below 2^63 by which copies of a notification are recognized. It is stored, so every release must compute the same one.

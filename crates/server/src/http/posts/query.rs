@@ -3,7 +3,8 @@
 use std::borrow::Cow;
 
 use chat::limits::MESSAGE_ID_MAX;
-use chat::{ErrCode, IntegrationKey, MessageId, Name, Refusal, Severity};
+use chat::pager::Severity;
+use chat::{ErrCode, IntegrationKey, MessageId, Name, Refusal};
 
 use super::sender::{KeyScope, PostCredentials, Sender};
 

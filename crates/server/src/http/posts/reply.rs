@@ -1,9 +1,8 @@
 //! The reply to a request that the web port makes for an HTTP client. Its final line is parsed once, and kept for the response.
 
 use bytes::Bytes;
-use chat::{
-    Code, ErrCode, File, IntegrationId, MessageId, Millis, Name, OkLine, Refusal, Reply, RetryCode, TriggerResult,
-};
+use chat::pager::TriggerResult;
+use chat::{Code, ErrCode, File, IntegrationId, MessageId, Millis, Name, OkLine, Refusal, Reply, RetryCode};
 use hyper::{Response, StatusCode};
 
 use crate::http::text;

@@ -7,7 +7,8 @@ pub mod copies;
 pub mod rich_text;
 mod values;
 
-use chat::{Alert, AlertLink, ErrCode, Refusal, Severity};
+use chat::pager::{Alert, AlertLink, Severity};
+use chat::{ErrCode, Refusal};
 use serde_json::{Map, Value};
 
 use self::values::{each, literal};
@@ -217,7 +218,7 @@ fn plain(value: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chat::AlertList;
+    use chat::pager::AlertList;
     use serde_json::json;
 
     use super::*;

@@ -7,8 +7,9 @@
 //! copy must reach it, so their keys are not derived from the body.
 
 use chat::limits::{DEDUP_BYTES_MAX, KEY_BYTES_MAX, NAME_BYTES_MAX};
+use chat::pager::{AlertList, Arrival, Dedup};
 use chat::requests::numbers::SEND;
-use chat::{AlertList, Arrival, Dedup, ErrCode, Key, MessageId, Name, Reading};
+use chat::{ErrCode, Key, MessageId, Name, Reading};
 use plainsong_replica::session::messages::PostedReply;
 
 use super::PostContent;

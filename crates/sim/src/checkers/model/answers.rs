@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::{
-    AccountId, Addition, Coverage, ECHO_WAIT_MILLIS, Firing, FlapSnooze, Millis, Novelty, Observation, Rating,
-    Severity, Snooze, Timer,
+use chat::pager::{
+    Addition, Coverage, ECHO_WAIT_MILLIS, Firing, FlapSnooze, Novelty, Observation, Rating, Severity, Snooze, Timer,
 };
+use chat::{AccountId, Millis};
 
 use super::alerts::{FLAPPING_FROM, Flapping};
 use super::calendar::format_minute;

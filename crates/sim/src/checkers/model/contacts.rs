@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::{AccountId, MessageId, Millis, PageRecord};
+use chat::pager::PageRecord;
+use chat::{AccountId, MessageId, Millis};
 
 use super::calendar::{DAY, HOUR, format_minute, format_time};
 use super::replies::Asker;

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use chat::Urgency;
+use chat::pager::Urgency;
 
 use super::absences::parse_period;
 use super::calendar::{DAY, HOUR, Hours, format_minute, minutes_after, parse_time};

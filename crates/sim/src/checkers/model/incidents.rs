@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use chat::{ECHO_WAIT_MILLIS, KeyHistory, Severity, Urgency};
+use chat::pager::{ECHO_WAIT_MILLIS, KeyHistory, Severity, Urgency};
 
 use super::alerts::Record;
 use super::answers::Group;

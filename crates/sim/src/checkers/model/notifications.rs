@@ -1,11 +1,12 @@
 //! Carries out the requests about a deduplication key or a job.
 //!
-//! The decisions come from the product's own [`KeyHistory`] and [`chat::Coverage`], because a copy would share their mistakes. Property
-//! tests and `checkers/paging/outages.rs` check those against what the senders meant. The model checks that replicas feed them, store
-//! them and act on them rightly.
+//! The decisions come from the product's own [`KeyHistory`] and [`chat::pager::Coverage`], because a copy would share their mistakes.
+//! Property tests and `checkers/paging/outages.rs` check those against what the senders meant. The model checks that replicas feed them,
+//! store them and act on them rightly.
 
-use chat::{
-    Alert, AlertList, Arrival, Decision, KeyHistory, Latest, Millis, Notification, Novelty, Observation, Rating, Says,
+use chat::Millis;
+use chat::pager::{
+    Alert, AlertList, Arrival, Decision, KeyHistory, Latest, Notification, Novelty, Observation, Rating, Says,
     SenderKind, Severity, Statement, TriggerResult,
 };
 

@@ -1,6 +1,6 @@
 //! Interprets the on-call requests in the log, and the entries in which a leader records that a timer has ended.
 
-use chat::{Novelty, Rating};
+use chat::pager::{Novelty, Rating};
 
 use super::incidents::{Acknowledgement, Incident, JobHeartbeat, Target, Transition};
 use super::notifications::Details;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::Urgency;
+use chat::pager::Urgency;
 
 use super::incidents::{LoggedStep, Target, Transition, advance_round};
 use super::paging::Applying;

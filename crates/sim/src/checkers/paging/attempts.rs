@@ -1,6 +1,6 @@
 //! Checks the attempts: the leader's requests that another replica send a page, and the commands and calls that follow from them.
 
-use chat::PageResult;
+use chat::pager::PageResult;
 use plainsong_replica::replica::paging::{Page, PageId};
 use plainsong_replica::wire::paging::{self as wire, AttemptEnd, AttemptId, PageRequest, PagingLine};
 

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::limits::RESOLVE_COPIES_MAX;
-use chat::{Arrival, Says, SenderKind, Urgency};
+use chat::pager::{Arrival, Says, SenderKind, Urgency};
 
 use super::Paging;
 use crate::checkers::ensure;

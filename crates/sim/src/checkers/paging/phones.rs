@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use chat::{ContactMethod, PageResult, ServiceFailure};
+use chat::pager::{ContactMethod, PageResult, ServiceFailure};
 
 use super::{Channel, HANDLED_MAX, Pager, Paging, SentPage};
 use crate::checkers::ensure;

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use chat::{BundlingPause, ServiceFailure, Urgency};
+use chat::pager::{BundlingPause, ServiceFailure, Urgency};
 use plainsong_replica::replica::paging::channels::{CallAnswer, CallResult};
 use plainsong_replica::replica::paging::{PageId, PageReason};
 

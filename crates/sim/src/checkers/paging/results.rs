@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{PageResult, ServiceFailure};
+use chat::pager::{PageResult, ServiceFailure};
 use plainsong_replica::wire::paging::AttemptEnd;
 
 use super::attempts::{ATTEMPTS_MAX, Attempt, channel_of};
@@ -100,7 +100,7 @@ impl Paging {
                 let was_refused = self.outcomes(&claim, account).iter().any(is_final_refusal);
                 for channel in self.channels_for(model, account, step) {
                     let is_final = match channel {
-                        Channel::Phone(chat::ContactMethod::Pushover) => was_refused,
+                        Channel::Phone(chat::pager::ContactMethod::Pushover) => was_refused,
                         Channel::Phone(_) => has_spared_quota,
                         Channel::Command | Channel::Push(_) => false,
                     };

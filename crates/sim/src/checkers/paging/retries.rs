@@ -1,6 +1,6 @@
 //! Checks the retries: each follows a failed page, goes only to a phone, and is logged only if a service has accepted it.
 
-use chat::PageResult;
+use chat::pager::PageResult;
 use plainsong_consensus::Term;
 use plainsong_replica::replica::paging::Page;
 

@@ -2,8 +2,8 @@
 //!
 //! Holds: After an outage of ntfy or Pushover of up to 30 seconds, a phone rings within 15 seconds.
 
-use chat::ContactMethod::{self, Ntfy, Pushover};
-use chat::ServiceFailure::{Broken, InvalidToken, NoAnswer, Quota, RateLimit, Terms};
+use chat::pager::ContactMethod::{self, Ntfy, Pushover};
+use chat::pager::ServiceFailure::{Broken, InvalidToken, NoAnswer, Quota, RateLimit, Terms};
 use plainsong_replica::replica::paging::channels::{Call, Content};
 
 use super::phones::start_with_phones;

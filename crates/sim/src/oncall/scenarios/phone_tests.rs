@@ -1,6 +1,6 @@
 //! The request to test a phone before a shift, and the warnings if no test follows.
 
-use chat::ContactMethod::Ntfy;
+use chat::pager::ContactMethod::Ntfy;
 
 use super::phones::start_with_phones;
 use super::*;

@@ -1,7 +1,7 @@
 //! Pages through ntfy and Pushover, and their acknowledgements.
 
-use chat::ContactMethod::{self, Ntfy, Pushover};
-use chat::ServiceFailure;
+use chat::pager::ContactMethod::{self, Ntfy, Pushover};
+use chat::pager::ServiceFailure;
 use plainsong_replica::replica::paging::channels::{Call, Content};
 
 use super::*;

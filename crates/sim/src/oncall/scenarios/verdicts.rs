@@ -1,7 +1,7 @@
 //! Whether a room is said to be able to page, before any alert has needed it.
 
-use chat::ContactMethod::{Ntfy, Pushover};
-use chat::ServiceFailure::{Certificate, InvalidToken, NoAnswer, Refused};
+use chat::pager::ContactMethod::{Ntfy, Pushover};
+use chat::pager::ServiceFailure::{Certificate, InvalidToken, NoAnswer, Refused};
 use plainsong_replica::replica::events::Event;
 
 use super::outages::start_with_all_phones;

@@ -1,6 +1,6 @@
 //! A tap on the newest page also answers what had paged its person before.
 
-use chat::ContactMethod::{Ntfy, Pushover};
+use chat::pager::ContactMethod::{Ntfy, Pushover};
 
 use super::phones::start_with_phones;
 use super::*;

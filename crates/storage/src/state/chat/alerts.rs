@@ -1,8 +1,7 @@
 //! Stores in SQLite the alerts beside messages.
 
-use chat::{
-    AlertIdentity, AlertList, AlertStorage, AlertTracking, Feature, MessageId, Millis, Snooze, StorageBase as _,
-};
+use chat::pager::{AlertIdentity, AlertList, AlertStorage, AlertTracking, Snooze};
+use chat::{Feature, MessageId, Millis, StorageBase as _};
 
 use super::paging::{account, join, split};
 use crate::db;

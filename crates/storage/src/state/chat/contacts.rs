@@ -1,9 +1,10 @@
 //! Stores contacts and ringing pages in SQLite.
 
-use chat::{
-    AccountId, Contact, ContactMethod, ContactStorage, Contacts, Feature, Hex, Millis, NtfyServer, NtfyServers,
-    PhoneKey, PhoneLedger, PhonePage, RingingPage, ServiceId, StorageBase as _,
+use chat::pager::{
+    Contact, ContactMethod, ContactStorage, Contacts, NtfyServer, NtfyServers, PhoneKey, PhoneLedger, PhonePage,
+    RingingPage, ServiceId,
 };
+use chat::{AccountId, Feature, Hex, Millis, StorageBase as _};
 
 use super::paging::{join, split};
 use crate::db;

@@ -1,6 +1,7 @@
 //! Converts between a room's [`Duty`] and its two rows.
 
-use chat::{AccountId, Announced, Duty, Hold, HoldReason, Maintenance, MessageId, Millis, PagingHours, PersonalNotice};
+use chat::pager::{Announced, Duty, Hold, HoldReason, Maintenance, PagingHours, PersonalNotice};
+use chat::{AccountId, MessageId, Millis};
 
 use super::paging::{account, join, optional, split};
 

@@ -3,9 +3,10 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use chat::pager::{IncidentEvent, PageResult};
 use chat::{
-    AccountId, Fact, FactStorage, Facts, Feature, File, FileHash, FileName, HistoryPage, IdRange, IncidentEvent,
-    Message, MessageId, MessageStorage as _, Millis, Name, PageResult, Reaction, StorageBase as _,
+    AccountId, Fact, FactStorage, Facts, Feature, File, FileHash, FileName, HistoryPage, IdRange, Message, MessageId,
+    MessageStorage as _, Millis, Name, Reaction, StorageBase as _,
 };
 use rusqlite::params;
 

@@ -2,10 +2,8 @@
 //!
 //! The table `resolved_incidents` follows from the facts of messages, so the migration to format 16 fills it for older incidents.
 
-use chat::{
-    AccountId, Fact, Feature, IncidentArchive, IncidentArchiveStorage, IncidentPosition, MessageId, Millis, Severity,
-    StorageBase as _,
-};
+use chat::pager::{IncidentArchive, IncidentArchiveStorage, IncidentPosition, Severity};
+use chat::{AccountId, Fact, Feature, MessageId, Millis, StorageBase as _};
 
 use super::facts;
 use super::paging::{account, optional};

@@ -2,10 +2,10 @@
 //!
 //! The rows of a deleted room are purged later. So a query that does not name a room passes over them.
 
-use chat::{
-    AccountId, Dedup, Feature, Incident, JobHeartbeat, JobName, MessageId, Millis, Override, PagingStorage, RoomPaging,
-    Shifts, StorageBase as _, TimeSpan, Timer, TimerSummary,
+use chat::pager::{
+    Dedup, Incident, JobHeartbeat, JobName, Override, PagingStorage, RoomPaging, Shifts, TimeSpan, Timer, TimerSummary,
 };
+use chat::{AccountId, Feature, MessageId, Millis, StorageBase as _};
 use rusqlite::Params;
 
 use crate::db;

@@ -1,10 +1,10 @@
 //! Stores in SQLite the records of incidents, and the condition of each room's paging.
 
-use chat::{
-    AccountId, AlertArrivals, AlertId, Arrival, Duty, Feature, Flapping, HookHistory, IncidentRecord, MessageId,
-    Millis, PageRecord, PageResult, PagingCondition, PagingRecordStorage, PendingNotice, ResolveCopy,
-    SeenNotifications, StorageBase as _, TriggerResult,
+use chat::pager::{
+    AlertArrivals, AlertId, Arrival, Duty, Flapping, HookHistory, IncidentRecord, PageRecord, PageResult,
+    PagingCondition, PagingRecordStorage, PendingNotice, ResolveCopy, SeenNotifications, TriggerResult,
 };
+use chat::{AccountId, Feature, MessageId, Millis, StorageBase as _};
 use rusqlite::Params;
 
 use super::duties;

@@ -3,10 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use chat::{
-    Absence, AccountId, DutyEvent, DutyEventKind, DutyRecord, Feature, FeedKey, Millis, PasswordFingerprint, Roster,
-    ScheduleStorage, Shifts, StorageBase as _, TicketHash,
-};
+use chat::pager::{Absence, DutyEvent, DutyEventKind, DutyRecord, FeedKey, Roster, ScheduleStorage, Shifts};
+use chat::{AccountId, Feature, Millis, PasswordFingerprint, StorageBase as _, TicketHash};
 use rusqlite::Params;
 
 use super::paging::{account, join, print_overrides, read_overrides, read_shifts, split};

@@ -1,6 +1,7 @@
 //! Says of each table, and of each [`chat::Row`], whether a restore must ask before it undoes a change there.
 
-use chat::{Contact, ContactMethod, Encoding as _, Fact, IncidentEvent, RoomPaging, SavedItem, TimeSpan};
+use chat::pager::{Contact, ContactMethod, IncidentEvent, RoomPaging, TimeSpan};
+use chat::{Encoding as _, Fact, SavedItem};
 
 use super::cells::Cells;
 use super::{Item, ItemKind};
@@ -312,7 +313,7 @@ fn maintenance(row: &Cells<'_>, column: &str) -> Vec<Item> {
     let Some(all) = duties::read_maintenance(row.text(column)) else {
         return vec![whole(row, ItemKind::Other, "room")];
     };
-    let item = |one: &chat::Maintenance| {
+    let item = |one: &chat::pager::Maintenance| {
         let key = format!("maintenance {owner} {} {}", one.by, one.until.0);
         Item { owner, lapses: Some(one.since.0), ..Item::new(ItemKind::Schedule, &key, "") }
     };

@@ -1,6 +1,7 @@
 //! A draft changes nothing in the state, and writes nothing to the disk.
 
-use chat::{DraftChange, DraftEntry, DraftScope, Due, FIRST_DRAFT_INDEX, KeptEntry, Outcome, reads};
+use chat::pager::{Due, FIRST_DRAFT_INDEX};
+use chat::{DraftChange, DraftEntry, DraftScope, KeptEntry, Outcome, reads};
 
 use super::*;
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use chat::{
-    Answer, Handoff, Hold, HoldReason, IncidentScope, LeaderEntry, LeaderRecord, PageReport, PageResult, PagingWay,
-    Request, requests,
+use chat::pager::{
+    Handoff, Hold, HoldReason, IncidentScope, LeaderEntry, LeaderRecord, PageReport, PageResult, PagingWay,
 };
+use chat::{Answer, Request, requests};
 
 use super::*;
 
@@ -90,7 +90,7 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
                 [PageResult::Accepted, PageResult::Exited(3), PageResult::NoDevice, PageResult::Nobody][rng.usize(..4)];
             let order = (2..rng.u64(2..6)).map(AccountId).collect();
             let report = PageReport {
-                urgency: Some(chat::Urgency::Warning),
+                urgency: Some(chat::pager::Urgency::Warning),
                 account: AccountId(rng.u64(2..5)),
                 result,
                 is_listed: rng.bool(),
@@ -113,7 +113,7 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
             ways: PagingWay::ALL[..rng.usize(..3)].to_vec(),
             until: None,
             warning: chat::Text::new("a|b").ok().filter(|_| rng.bool()),
-            news: rng.bool().then(|| chat::ScheduleNews {
+            news: rng.bool().then(|| chat::pager::ScheduleNews {
                 backup: rng.bool().then(|| AccountId(rng.u64(2..5))),
                 concerned: (2..rng.u64(2..6)).map(AccountId).collect(),
                 text: chat::Text::new("a, b").ok().filter(|_| rng.bool()),
@@ -124,8 +124,8 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
     Some(LeaderEntry { room, record })
 }
 
-fn page_record(room: AccountId, first: u64, expires: Millis) -> chat::PageRecord {
-    chat::PageRecord::of_incidents(room, vec![MessageId(first), MessageId(9)], expires)
+fn page_record(room: AccountId, first: u64, expires: Millis) -> chat::pager::PageRecord {
+    chat::pager::PageRecord::of_incidents(room, vec![MessageId(first), MessageId(9)], expires)
 }
 
 fn random_command(rng: &mut Rng, model: &MapMachine) -> Command {
@@ -141,7 +141,7 @@ fn random_command(rng: &mut Rng, model: &MapMachine) -> Command {
     }
     if let Some(room) = room_id(model, ROOMS[0]).filter(|_| rng.u8(..25) == 0) {
         let record = page_record(room, rng.u64(..3), Millis(now(model).0 + rng.u64(..60_000)));
-        return Command::Phone(Box::new(chat::PhoneEntry::Covers(record)));
+        return Command::Phone(Box::new(chat::pager::PhoneEntry::Covers(record)));
     }
     let line = random_request(rng, model);
     let list = format!("firing={}\ttitle=é|{applied}\tunlisted={}\t", rng.u8(..4), rng.u8(1..3));
@@ -174,7 +174,7 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
     let look_back = |wanted| same(reads::PrintLookBack { account, wanted, limit: 5, bytes_max: 9_999 }.into());
     same(reads::ListPagingRooms { after: AccountId(0), limit: 9, names: ROOMS.map(name).into() }.into());
     for room in ROOMS.iter().filter_map(|room| model.chat().account_id(&name(room)).ok()?) {
-        same(reads::FindUnreached { room, method: chat::ContactMethod::Ntfy }.into());
+        same(reads::FindUnreached { room, method: chat::pager::ContactMethod::Ntfy }.into());
     }
     same(reads::SelectIncidents { account, scope: IncidentScope::All }.into());
     same(reads::ReadReadiness { rooms: Vec::new(), now: now(model) }.into());
@@ -182,15 +182,15 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
     let ids = (0..=model.applied().0).chain([u64::MAX]).map(MessageId).collect();
     same(reads::PrintIncidents { account, ids, with_details: true, bytes_max: 400 }.into());
     for id in (0..=model.applied().0).map(MessageId) {
-        look_back(chat::LookBack::Timeline(id));
+        look_back(chat::pager::LookBack::Timeline(id));
         same(reads::PrintCards { account, ids: vec![id], bytes_max: 400 }.into());
         assert_eq!(state.incident_record(id).ok(), model.chat().incident_record(id).ok());
     }
     for room in &ROOMS[..2] {
         same(reads::ReadSchedule { account, room: name(room) }.into());
         same(reads::ListOwnPagingRooms { account }.into());
-        let before = chat::IncidentPosition { time: Millis(now(model).0 - 5_000), id: MessageId(0) };
-        look_back(chat::LookBack::Resolved { room: name(room), from: Millis(before.time.0 - 70_000), before });
+        let before = chat::pager::IncidentPosition { time: Millis(now(model).0 - 5_000), id: MessageId(0) };
+        look_back(chat::pager::LookBack::Resolved { room: name(room), from: Millis(before.time.0 - 70_000), before });
         same(reads::ListJobHeartbeats { account, room: name(room) }.into());
         let page = HistoryPage::Before(HistoryPosition::Id(MessageId(u64::MAX)));
         same(reads::ReadHistory { account, with: Some(name(room)), page, limit: 99, bytes_max: usize::MAX }.into());

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use chat::limits::INCIDENT_IDS_MAX;
-use chat::{EventDetail, MessageEvent, MessageId, Millis, Name, Urgency};
+use chat::pager::Urgency;
+use chat::{EventDetail, MessageEvent, MessageId, Millis, Name};
 use plainsong_client::{ChatEvent, Message, PageResult, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 

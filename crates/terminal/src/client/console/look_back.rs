@@ -2,7 +2,8 @@
 
 use std::time::Instant;
 
-use chat::{MessageId, Millis, Name, OkLine, TimeSpan};
+use chat::pager::TimeSpan;
+use chat::{MessageId, Millis, Name, OkLine};
 use jiff::civil::Date;
 use plainsong_client::{Message, Reply};
 use plainsong_command::escape::escape_for_terminal;

@@ -2,7 +2,8 @@
 
 use std::time::Instant;
 
-use chat::{ContactState, DataLine, OkLine};
+use chat::pager::ContactState;
+use chat::{DataLine, OkLine};
 use plainsong_client::Reply;
 
 use super::{Console, OpenPrompt, PendingRequest};

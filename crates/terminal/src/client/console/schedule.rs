@@ -3,7 +3,8 @@
 
 use std::time::Instant;
 
-use chat::{DataLine, ErrCode, Millis, Name, PagingHours};
+use chat::pager::PagingHours;
+use chat::{DataLine, ErrCode, Millis, Name};
 use jiff::tz::TimeZone;
 use plainsong_client::{Reply, Verdict};
 

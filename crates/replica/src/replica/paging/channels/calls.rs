@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use chat::{ContactMethod, ServiceFailure, ServiceId};
+use chat::pager::{ContactMethod, ServiceFailure, ServiceId};
 
 use crate::replica::paging::page::Page;
 

@@ -23,10 +23,10 @@ pub(super) mod web_push;
 
 use std::time::{Duration, Instant};
 
-use chat::{
-    AccountId, Answer, Contact, ContactMethod, ContactState, Feature, Name, Outcome, PageRecord, PageResult,
-    PhoneEntry, PhoneKey, PhonePage, ServiceFailure, reads,
+use chat::pager::{
+    Contact, ContactMethod, ContactState, PageRecord, PageResult, PhoneEntry, PhoneKey, PhonePage, ServiceFailure,
 };
+use chat::{AccountId, Answer, Feature, Name, Outcome, reads};
 use plainsong_consensus::Format;
 
 use super::context::{Cx, PhoneTag};

@@ -5,9 +5,8 @@ mod replies;
 
 use std::time::{Duration, Instant};
 
-use chat::{
-    Command, Contact, ContactMethod, ContactState, NtfyServer, PhoneEntry, PhonePage, ServiceFailure, ServiceId,
-};
+use chat::Command;
+use chat::pager::{Contact, ContactMethod, ContactState, NtfyServer, PhoneEntry, PhonePage, ServiceFailure, ServiceId};
 
 use super::calls::{Button, Call, CallId, CallResult, Content, PhoneAction};
 use super::queue::{CallQueue, Priority};
@@ -250,7 +249,7 @@ pub(super) fn record_server(cx: &mut Cx<'_>, logged: Option<NtfyServer>) {
 
 #[cfg(test)]
 mod tests {
-    use chat::PhoneKey;
+    use chat::pager::PhoneKey;
 
     use super::*;
 

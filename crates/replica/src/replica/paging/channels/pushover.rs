@@ -8,10 +8,10 @@ mod receipts;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use chat::{
-    Command, Contact, ContactMethod, PhoneEntry, PhonePage, RingingPage, RingingStatus, ServiceFailure, ServiceId,
-    reads,
+use chat::pager::{
+    Contact, ContactMethod, PhoneEntry, PhonePage, RingingPage, RingingStatus, ServiceFailure, ServiceId,
 };
+use chat::{Command, reads};
 use plainsong_consensus::ReplicaId;
 
 use super::calls::{Call, CallAnswer, CallId, CallResult, Content, PhoneAction};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::ContactMethod;
+use chat::pager::ContactMethod;
 
 use super::calls::{Call, CallId};
 

@@ -1,6 +1,7 @@
 //! What the channels of ntfy and Pushover have in common.
 
-use chat::{Command, ContactMethod, PhoneEntry, Read, ServiceFailure};
+use chat::pager::{ContactMethod, PhoneEntry, ServiceFailure};
+use chat::{Command, Read};
 
 use super::calls::PhoneAction;
 use crate::replica::events::Action;

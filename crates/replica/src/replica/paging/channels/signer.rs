@@ -1,6 +1,7 @@
 //! Derives the reply topic, the tokens of buttons and the tags of Pushover messages from the cluster's key for phones.
 
-use chat::{Millis, PhoneKey, PhonePage, ServiceId};
+use chat::Millis;
+use chat::pager::{PhoneKey, PhonePage, ServiceId};
 use hmac::{Hmac, KeyInit, Mac};
 use plainsong_consensus::ClusterId;
 use sha2::Sha256;

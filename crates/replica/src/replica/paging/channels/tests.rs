@@ -1,6 +1,7 @@
 //! What the channels read and log, and what they tell a phone of its tap.
 
-use chat::{Millis, NtfyServer};
+use chat::Millis;
+use chat::pager::NtfyServer;
 use plainsong_consensus::Index;
 
 use super::*;

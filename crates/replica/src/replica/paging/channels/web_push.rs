@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use chat::{Command, ConfirmedPage, PageResult, Pushed, SubscriptionId};
+use chat::pager::{ConfirmedPage, PageResult};
+use chat::{Command, Pushed, SubscriptionId};
 
 use crate::replica::events::Action;
 use crate::replica::notifications::pushes::PushEnd;

@@ -1,10 +1,11 @@
 //! Prints the reply to `schedule|#room|entries`.
 
 use bytes::BytesMut;
-use chat::{Absence, AccountId, DataLine, Millis, Override, ScheduleEntries};
+use chat::pager::{Absence, Override, ScheduleEntries};
+use chat::{AccountId, DataLine, Millis};
 
-use crate::paging::rotation::Turns;
-use crate::paging::schedule_changes::name_in;
+use crate::on_call::rotation::Turns;
+use crate::on_call::schedule_changes::name_in;
 
 /// Returns the lines of the entries that have not ended, and their number.
 pub(super) fn entry_lines(ScheduleEntries { schedule, origins }: &ScheduleEntries, now: Millis) -> (BytesMut, u64) {

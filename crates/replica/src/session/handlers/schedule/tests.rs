@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{Override, PagingHours, RoomPaging, Roster, Shifts, Target, TargetKind, Targets};
+use chat::pager::{Override, PagingHours, RoomPaging, Roster, Shifts, Target, TargetKind, Targets};
 use proptest::prelude::*;
 
 use super::*;

@@ -1,10 +1,11 @@
 //! The handler for `device`.
 
 use bytes::BytesMut;
+use chat::pager::{Contact, ContactAction, ContactChange, ContactMethod, ContactState, ScheduleChange};
 use chat::{
-    Change, Command, Contact, ContactAction, ContactChange, ContactMethod, ContactState, DataLine, DeviceId,
-    DeviceRequest, Devices, DisplayName, ErrCode, FormerTicket, LabelChange, LingeringSignOut, ListedTicket, Millis,
-    OkLine, Outcome, PasswordFingerprint, Principal, Refusal, Reply, ScheduleChange, TicketHash, reads,
+    Change, Command, DataLine, DeviceId, DeviceRequest, Devices, DisplayName, ErrCode, FormerTicket, LabelChange,
+    LingeringSignOut, ListedTicket, Millis, OkLine, Outcome, PasswordFingerprint, Principal, Refusal, Reply,
+    TicketHash, reads,
 };
 
 use crate::session::handlers::changes::handle_change;

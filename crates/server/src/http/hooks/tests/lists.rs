@@ -27,7 +27,7 @@ fn each_item_is_an_event_whether_or_not_the_pointers_name_the_first() {
     assert_eq!(describe("id=/all/0/id&state=/all/0/is&title=/all/0/name", &nested), expected);
     assert_eq!(describe("id=/all/0/id&title=site", &nested), ["Alert json:a eu", "Alert json:b eu"]);
     let events = read_all("id=id&severity=warning", &items, KeyPurpose::Page).expect("it pages");
-    assert!(events.iter().all(|event| event.alert.severity == chat::Severity::new("warning")));
+    assert!(events.iter().all(|event| event.alert.severity == chat::pager::Severity::new("warning")));
 }
 
 #[test]

@@ -2,10 +2,8 @@
 //!
 //! Holds: The copies of a hosted monitor's alert make one incident, and its newest state wins.
 
-use chat::{
-    AccountId, Arrival, Command, Millis, NEWEST_FORMAT, Outcome, PagingStorage as _, Principal, Quota, Request,
-    TriggerResult, requests,
-};
+use chat::pager::{Arrival, PagingStorage as _, TriggerResult};
+use chat::{AccountId, Command, Millis, NEWEST_FORMAT, Outcome, Principal, Quota, Request, requests};
 use plainsong_testkit::MapStorage;
 use proptest::prelude::*;
 

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use chat::limits::{ALERT_NAME_BYTES_MAX, ALERT_TITLE_BYTES_MAX, GROUP_ALERTS_MAX};
-use chat::{Alert, AlertLink, AlertList, Severity, Urgency, contains_words, shorten};
+use chat::pager::{Alert, AlertLink, AlertList, Severity, Urgency, contains_words, shorten};
 
 use super::{FIRING, Notification, SentAlert, parse_time, repeats};
 use crate::http::posts::monitor::Fingerprint;

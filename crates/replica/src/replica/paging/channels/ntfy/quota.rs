@@ -5,7 +5,8 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{Millis, ServiceFailure};
+use chat::Millis;
+use chat::pager::ServiceFailure;
 
 use crate::replica::paging::channels::calls::{CallAnswer, CallResult};
 

@@ -7,8 +7,9 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use chat::Millis;
 use chat::limits::PHONE_PAGE_MILLIS;
-use chat::{Millis, PhonePage, ServiceFailure, ServiceId};
+use chat::pager::{PhonePage, ServiceFailure, ServiceId};
 
 use crate::replica::paging::channels::calls::{Call, PhoneAction};
 use crate::replica::paging::channels::signer::Signer;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use chat::limits::RINGING_PAGES_MAX;
-use chat::{PhoneEntry, RingingPage, RingingStatus, ServiceFailure};
+use chat::pager::{PhoneEntry, RingingPage, RingingStatus, ServiceFailure};
 
 use crate::replica::paging::channels::calls::{Call, CallAnswer};
 use crate::replica::paging::channels::queue::Priority;
@@ -160,7 +160,7 @@ impl Receipts {
 
 #[cfg(test)]
 mod tests {
-    use chat::{ContactMethod, PhoneKey, ServiceId};
+    use chat::pager::{ContactMethod, PhoneKey, ServiceId};
 
     use super::*;
     use crate::replica::paging::channels::tests::test_page;
