@@ -99,3 +99,15 @@ fn a_tap_from_the_beginning_of_an_outage_counts_before_the_next_step() {
         }
     }
 }
+
+#[test]
+fn a_tap_that_the_log_already_has_is_not_kept() {
+    let plan = Plan {
+        tap_percent: 100,
+        monitors: vec![monitor(Keying::Dedup, SECOND)],
+        ..Plan::plain(20 * SECOND..60 * SECOND)
+    };
+    let world = follow(1, plan, Trace::off());
+    assert!(world.checkers.alone.rings[0].tapped.is_some());
+    assert_eq!(world.checkers.alone.kept_entries, 0);
+}

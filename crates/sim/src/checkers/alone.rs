@@ -26,6 +26,8 @@ const REPORT_AFTER: Time = 60 * SECOND;
 const TAP_MAX: Time = 10 * SECOND;
 /// The time within which the replicas have found each other after the last repair.
 const REJOIN_MAX: Time = 5 * SECOND;
+/// The time within which a replica reaches a host whose network has returned.
+const DIAL_MAX: Time = SECOND;
 /// The time within which a page that was on its way arrives.
 const IN_FLIGHT_MAX: Time = 500 * MS;
 /// A step can be repeated once when its sender loses the cluster, and once when that is back.
@@ -97,6 +99,8 @@ pub struct Alone {
     pub incidents: BTreeMap<usize, BTreeSet<u64>>,
     /// Whether the log has told of a gap.
     has_gap: bool,
+    /// How many kept entries the replicas have applied from the log.
+    pub kept_entries: usize,
 }
 
 /// Returns the word by which the alert of a monitor is recognised in any request.
@@ -144,6 +148,7 @@ impl Alone {
 
     pub fn record_applied(&mut self, entry: &Entry, applied: &Applied) {
         let Applied::Done { outcome, .. } = applied else { return };
+        self.kept_entries += usize::from(text_of(entry).contains("|kept|"));
         self.has_gap |= text_of(entry).contains("|gap|");
         if let (Outcome::Triggered { id, .. }, Some(alert)) = (outcome, alert_in_entry(entry)) {
             self.incidents.entry(alert).or_default().insert(id.0);
@@ -295,7 +300,13 @@ impl Alone {
                 .is_some_and(|one| one.fate == Fate::Kept && (one.news == News::Critical) == tapped.is_critical)
         };
         // While a part of the cluster serves, its leader pages until it hears from the others.
-        let back = plan.outage.end + if plan.loses_majority() { 0 } else { REJOIN_MAX };
+        let back = plan.outage.end
+            + match plan.loss {
+                // Two hosts can elect a leader while the third still dials one of them.
+                Loss::PowerOff | Loss::Split if plan.loses_majority() => DIAL_MAX,
+                _ if plan.loses_majority() => 0,
+                _ => REJOIN_MAX,
+            };
         // Pushover is polled for a leader or a draft, and a short outage has neither.
         let is_short = plan.outage.end - plan.outage.start < ALONE_AFTER + TAP_MAX;
         let is_unpolled = !tapped.is_ntfy && !tapped.is_alone && is_short && read_by > plan.outage.start;

@@ -261,7 +261,8 @@ impl LeaderTask for Alone {
         if self.journal.is_empty() {
             self.gap_began = self.outage.began(cx);
         }
-        if !outage::is_served(cx) {
+        // A leader whose disks still take an entry now and then must page for that.
+        if outage::lacks_majority(cx) || cx.draft.is_open() {
             let at = cx.now.at;
             cx.replica().draft.renew_expected(at);
         }

@@ -22,6 +22,8 @@ const OUTDATED_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 pub(super) struct Outage {
     /// Since when neither this replica has seen the cluster serve, nor a peer has proved that it does.
     since: Option<Instant>,
+    /// Since when it has also lacked a majority, and not only its disks.
+    cut_off: Option<Instant>,
     commit: Index,
     /// When this replica last had a leader. After a start, it knows only the time of its last entry.
     pub leader_heard: Millis,
@@ -33,7 +35,7 @@ pub(super) fn is_served(cx: &Context) -> bool {
     !lacks_majority(cx) && !cx.cluster.are_too_many_full() && cx.cluster.disks.majority_write_time < HANG_MIN
 }
 
-fn lacks_majority(cx: &Context) -> bool {
+pub(super) fn lacks_majority(cx: &Context) -> bool {
     cx.destination().is_none() || cx.cluster.blocking_voter.is_some()
 }
 
@@ -50,6 +52,7 @@ impl Outage {
         } else {
             self.since.get_or_insert(cx.now.at);
         }
+        self.cut_off = self.cut_off.or(Some(cx.now.at)).filter(|_| lacks_majority(cx));
     }
 
     pub fn on_proof(&mut self, now: Instant) {
@@ -86,7 +89,7 @@ impl Outage {
     /// Returns whether to page about the outage itself now, which happens once.
     pub fn take_due_report(&mut self, cx: &Context, delay: Duration) -> bool {
         self.goes_on_alone(cx)
-            && lacks_majority(cx)
+            && self.cut_off.is_some_and(|since| since + delay <= cx.now.at)
             && self.has_lasted(delay, cx.now.at)
             && !std::mem::replace(&mut self.is_reported, true)
     }

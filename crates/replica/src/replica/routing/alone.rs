@@ -1,6 +1,7 @@
 //! Routes what concerns kept entries and the draft.
 
-use chat::Command;
+use chat::pager::{ContactMethod, PhoneEntry};
+use chat::{Command, KeptEntry, Outcome};
 
 use crate::replica::Replica;
 use crate::replica::alone::KeptEvent;
@@ -8,6 +9,13 @@ use crate::replica::alone::draft::DraftResult;
 use crate::replica::tasks::{AnyTask as _, TaskReply};
 use crate::session::Recoveries;
 use crate::session::messages::{SessionId, Slot};
+
+/// A new draft reads the last hour of taps from ntfy, as a new leader does. Only those that have found an incident are worth keeping.
+fn is_spent_tap(entry: &KeptEntry, outcome: &Outcome) -> bool {
+    let Some(Command::Phone(phone)) = entry.command() else { return false };
+    matches!(&**phone, PhoneEntry::Acknowledged(page) if page.method == ContactMethod::Ntfy)
+        && matches!(outcome, Outcome::Counted(0) | Outcome::Tapped { acknowledged: 0, paging: 0 })
+}
 
 impl Replica {
     pub(super) fn keep_alert(&mut self, session: SessionId, slot: Slot, command: Command, recoveries: Recoveries) {
@@ -35,7 +43,7 @@ impl Replica {
         let online = &clients.online;
         let (request, reply) = match result {
             DraftResult::Changed(request, Some(drafted)) => {
-                if let Some(entry) = drafted.kept {
+                if let Some(entry) = drafted.kept.filter(|entry| !is_spent_tap(entry, &drafted.outcome)) {
                     tasks.alone.run(cx, requests, online, |alone, cx| alone.keep(cx, entry));
                 }
                 tasks.pager.on_applied(&drafted.timers, cx.now.at);

@@ -118,9 +118,8 @@ impl Channels {
 
     /// Returns whether this replica has read a tap on a page of the room, and the disks have yet to take it.
     pub fn is_logging_tap(&self, cx: &Cx<'_>, room: AccountId) -> bool {
-        let refused = self.unwritten.iter().filter(|_| cx.cluster.are_too_many_full());
         let is_tap = |entry: &PhoneEntry| matches!(entry, PhoneEntry::Acknowledged(page) if page.room == Some(room));
-        pending_writes(cx).chain(refused).any(is_tap)
+        pending_writes(cx).chain(&self.unwritten).any(is_tap)
     }
 
     /// Returns what this replica has found out about the services.
