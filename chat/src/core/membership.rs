@@ -1,12 +1,11 @@
 //! Looks up a room on behalf of an account.
 
-use super::access::can_see;
 use super::context::{OrRefused, Refused};
 use crate::grammar::ErrCode;
 use crate::storage::Storage;
 use crate::types::{AccountId, Name, Room, RoomMember};
 
-/// Returns the room with this name and the account's membership in it. Refuses if there is no such room, or the account is not a member.
+/// Returns the room with this name and the account's membership in it. Refuses as `Deed::Read` does.
 pub(crate) fn room_and_membership<S: Storage>(
     storage: &S,
     account: AccountId,
@@ -14,12 +13,6 @@ pub(crate) fn room_and_membership<S: Storage>(
 ) -> OrRefused<(Room, RoomMember), S> {
     let room = room(storage, name)?;
     storage.member(room.id, account)?.map(|me| (room, me)).ok_or(Refused(ErrCode::NotAMember))
-}
-
-/// Returns the room with this name. Refuses if there is no such room, or it is private and the account is not a member.
-pub(crate) fn public_or_joined_room<S: Storage>(storage: &S, account: AccountId, name: &Name) -> OrRefused<Room, S> {
-    let room = room(storage, name)?;
-    if can_see(storage, account, &room)? { Ok(room) } else { Err(Refused(ErrCode::NotAMember)) }
 }
 
 /// Returns the room with this name, or refuses with `NO_SUCH_ROOM`.

@@ -3,9 +3,8 @@
 //! A name means `@all` or an alias of it, else an active person, else a person on call, else a room. The last two are *teams*. A team
 //! is looked up with one account's rights, and a room that this account may not know of is like one that does not exist.
 
-use super::access::can_see;
-use super::callers::takes_callers;
 use super::membership::account_exists;
+use super::rights::{Deed, may};
 use crate::features::Feature;
 use crate::limits::{TEAM_MEMBERS_EXAMINED_MAX, TEAM_REACH_MAX};
 use crate::storage::{ActivityRecord, Storage};
@@ -100,12 +99,12 @@ pub(crate) fn resolve_team<'a, S: Storage>(
     }
     if let Some(rest) = name.as_str().strip_prefix(ON_CALL_PREFIX)
         && let Some(team) = room_called(storage, rest)?
-        && (can_see(storage, viewer, &team)? || takes_callers(storage, team.id)?)
+        && (may(storage, viewer, Deed::LookInto, &team)? || may(storage, viewer, Deed::Call, &team)?)
     {
         return Ok(Some(Meaning::OnCall(name, team.id)));
     }
     let Some(team) = room_called(storage, name.as_str())? else { return Ok(None) };
-    Ok(can_see(storage, viewer, &team)?.then_some(Meaning::Members(name, team)))
+    Ok(may(storage, viewer, Deed::LookInto, &team)?.then_some(Meaning::Members(name, team)))
 }
 
 /// Looks up a room by its name without the `#`.

@@ -1,8 +1,8 @@
 //! The parts of a new message besides its text, and whom it mentions.
 
-use super::access::has_blocked;
 use super::context::{OrRefused, Refused, catch_refusal};
 use super::mentions::{Meaning, MemberSearch, is_reached_by_link, mentions_teams, resolve};
+use super::rights::has_blocked;
 use super::visible::replied_message;
 use crate::features::Feature;
 use crate::grammar::ErrCode;

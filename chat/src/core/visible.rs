@@ -1,10 +1,9 @@
 //! Looks up a message on behalf of an account, which finds only messages that it may see.
 
-use super::access::can_see;
 use super::context::{ApplyContext, OrRefused, Refused, catch_refusal};
 use super::effect::Effect;
 use super::membership::account_exists;
-use super::programs::{PAGING, POSTING, has_key};
+use super::rights::{Deed, PAGING, POSTING, has_key, may};
 use super::versions;
 use crate::features::Feature;
 use crate::grammar::ErrCode;
@@ -33,7 +32,7 @@ impl Reach {
     pub(crate) fn includes<S: Storage>(self, storage: &S, me: AccountId, room: AccountId) -> Result<bool, S::Error> {
         match self {
             Self::Joined => Ok(storage.member(room, me)?.is_some()),
-            Self::Public => storage.room(room)?.map_or(Ok(false), |room| can_see(storage, me, &room)),
+            Self::Public => storage.room(room)?.map_or(Ok(false), |room| may(storage, me, Deed::LookInto, &room)),
         }
     }
 

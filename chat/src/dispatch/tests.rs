@@ -31,6 +31,7 @@ mod ownership;
 mod people;
 mod permissions;
 mod pictures_and_statuses;
+mod rights;
 mod room_lifetimes;
 mod rooms;
 mod safeguards;

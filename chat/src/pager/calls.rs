@@ -6,10 +6,10 @@ use super::incidents::lifecycle;
 use super::incidents::lifecycle::Origin;
 use super::request::PagingRequest;
 use super::schedule::held::Holding;
-use crate::core::callers::takes_callers;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::membership;
 use crate::core::outcome::Outcome;
+use crate::core::rights::{Deed, may};
 use crate::grammar::{ErrCode, Millis};
 use crate::limits::{CALLS_PER_HOUR_MAX, INCIDENTS_DURING_HOLD_MAX, WAITING_CALLS_MAX};
 use crate::storage::encoding::encode_fields;
@@ -58,7 +58,7 @@ pub(super) fn room_called<'r, S: Storage>(
     let PagingRequest::Trigger { room, only: None, dedup: None, alert } = request else { return Ok(None) };
     let room = membership::room(storage, room)?;
     let is_call = storage.member(room.id, me.id)?.is_none()
-        && takes_callers(storage, room.id)?
+        && may(storage, me.id, Deed::Call, &room)?
         && storage.account(&me.name)?.is_some_and(|account| !account.is_program());
     Ok(is_call.then_some((room, &alert.text)))
 }

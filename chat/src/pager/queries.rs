@@ -9,13 +9,12 @@ use super::schedule::absence_notices::has_backlog;
 use super::schedule::room_schedule::{Schedule, schedule, schedule_with};
 use crate::core::callers::takes_callers;
 use crate::core::context::OrRefused;
-use crate::core::membership::room_and_membership;
-use crate::core::programs::{PAGING, room_for};
+use crate::core::rights::{Deed, room_for};
 use crate::grammar::Millis;
 use crate::storage::rows::CLUSTER;
 use crate::storage::{Storage, Subscribed};
 use crate::types::pager::JobHeartbeat;
-use crate::types::{AccountId, KeyPurpose, Name};
+use crate::types::{AccountId, Name};
 
 pub(crate) use super::callers::{callable, next_callable};
 pub(crate) use super::health::cluster_reports::read_state as reported_state;
@@ -71,7 +70,7 @@ pub(crate) fn job_heartbeats<S: Storage>(
     account: AccountId,
     room: &Name,
 ) -> OrRefused<Vec<JobHeartbeat>, S> {
-    Ok(storage.job_heartbeats(room_for(storage, account, room, PAGING)?.id)?)
+    Ok(storage.job_heartbeats(room_for(storage, account, Deed::Page, room)?.id)?)
 }
 
 /// A room's schedule, with what `oncall` shows besides it.
@@ -86,7 +85,7 @@ pub struct OnCallDetails {
 }
 
 pub(crate) fn on_call_details<S: Storage>(storage: &S, account: AccountId, room: &Name) -> OrRefused<OnCallDetails, S> {
-    let room = room_for(storage, account, room, &[KeyPurpose::Calendar])?.id;
+    let room = room_for(storage, account, Deed::ReadCalendar, room)?.id;
     let schedule = schedule(storage, room)?;
     let mut subscriptions = BTreeMap::new();
     for account in &schedule.available {
@@ -101,7 +100,7 @@ pub(crate) fn shifts<S: Storage>(
     room: &Name,
     draft: Option<&DraftRotation>,
 ) -> OrRefused<(Box<Schedule>, Vec<AccountId>), S> {
-    let (room, _) = room_and_membership(storage, account, room)?;
+    let room = room_for(storage, account, Deed::ReadSchedule, room)?;
     let mut paging = storage.room_paging(room.id)?.unwrap_or_default();
     if let Some(DraftRotation { names, shifts }) = draft {
         paging.rotation = names.iter().map(|name| named_member(storage, &room, name)).collect::<Result<_, _>>()?;

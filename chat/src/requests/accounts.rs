@@ -9,6 +9,7 @@ use crate::core::effect::Effect;
 use crate::core::membership::room;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::Deed;
 use crate::features::Feature;
 use crate::grammar::{ErrCode, split_field};
 use crate::pager::chat_changes;
@@ -17,7 +18,7 @@ use crate::types::{AccountId, MessageId, Name, Password, PasswordHash, Principal
 
 pub(super) const CREATE: Op = Op {
     name: "create",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |_| OpKind::Unkeyed,
     help: "create|name or create|name|password: creates an account and logs in to it",
     examples: &["create|bob", "create|bob|secret"],
@@ -31,7 +32,7 @@ pub(super) const CREATE: Op = Op {
 
 pub(super) const LOGIN: Op = Op {
     name: "login",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |_| OpKind::Unkeyed,
     help: "login|name or login|name|password: logs in to the account",
     examples: &["login|bob|secret"],
@@ -44,7 +45,7 @@ pub(super) const LOGIN: Op = Op {
 
 pub(super) const LOGOUT: Op = Op {
     name: "logout",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |_| OpKind::Unkeyed,
     help: "logout: logs out",
     examples: &["logout"],
@@ -54,7 +55,7 @@ pub(super) const LOGOUT: Op = Op {
 
 pub(super) const DELETE: Op = Op {
     name: "delete",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |_| OpKind::Unkeyed,
     help: "delete: deletes your account and its mailbox; recipients keep what it sent",
     examples: &["delete"],
@@ -64,7 +65,7 @@ pub(super) const DELETE: Op = Op {
 
 pub(super) const PASSWD: Op = Op {
     name: "passwd",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |_| OpKind::Unkeyed,
     help: "passwd|new: sets a new password for your account; every later login needs it",
     examples: &["passwd|secret"],

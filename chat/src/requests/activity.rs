@@ -17,6 +17,7 @@ use crate::core::effect::Effect;
 use crate::core::membership::room_and_membership;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, room_for};
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::core::visible::{VisibleMessage, visible_message};
 use crate::grammar::{ErrCode, OkLine, Refusal, number, numbers, split_field};
@@ -30,7 +31,7 @@ const TRIM_INTERVAL: u64 = 127;
 
 pub(super) const ACTIVITY: Op = Op {
     name: "activity",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Read,
     help: "activity or activity|before|n or activity|>after|n: your mentions, and the replies in threads that you follow, the newest \
            first; activity|before|n|new: only the new ones in rooms",
@@ -49,7 +50,7 @@ pub(super) const ACTIVITY: Op = Op {
 
 pub(super) const SEEN: Op = Op {
     name: "seen",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Keyed,
     help: "seen|id,id: marks up to 100 items of your activity as seen",
     examples: &["seen|7"],
@@ -62,7 +63,7 @@ pub(super) const SEEN: Op = Op {
 
 pub(super) const SKIM: Op = Op {
     name: "skim",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Repeatable,
     help: "skim|#room|id: like read, but the items of your activity stay new",
     examples: &["skim|#ops|7"],
@@ -174,7 +175,7 @@ impl Rule for SeenChange {
     fn check<S: Storage>(&self, storage: &S, _: &Quota, me: &Principal) -> OrRefused<(), S> {
         match self {
             Self::Items(_) => Ok(()),
-            Self::Skim(room, _) => room_and_membership(storage, me.id, room).map(drop),
+            Self::Skim(room, _) => room_for(storage, me.id, Deed::Read, room).map(drop),
         }
     }
 

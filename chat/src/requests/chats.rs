@@ -6,7 +6,7 @@ use super::arguments::{after_name, count, pair, point, strip_option};
 use super::{Op, OpKind, ReplyShape, Request};
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
-use crate::core::membership::room_and_membership;
+use crate::core::rights::{Deed, room_for};
 use crate::grammar::{DataLine, ErrCode, Millis};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX};
 use crate::storage::Storage;
@@ -14,7 +14,7 @@ use crate::types::{AccountId, EventKind, MessageId, Name, ReadMark, RoomMember, 
 
 pub(super) const CHATS: Op = Op {
     name: "chats",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Read,
     help: "chats or chats|n or chats|>after|n: your rooms, and the accounts with which you exchanged messages, the newest first, at \
            most n, which is at most 1000; chats|n|toplevel: replies that stay in their threads do not count as unread",
@@ -30,7 +30,7 @@ pub(super) const CHATS: Op = Op {
 
 pub(super) const READ: Op = Op {
     name: "read",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Repeatable,
     help: "read|name|id or read|#room|id: marks the messages of this chat up to id as read",
     examples: &["read|bob|7", "read|#ops|7"],
@@ -65,7 +65,7 @@ impl ChatSummary {
 /// Returns the id under which an account's settings name one of its chats: that of the room, or of the first account that had the name.
 pub(super) fn chat_id<S: Storage>(storage: &S, account: AccountId, chat: &Name) -> OrRefused<AccountId, S> {
     if chat.is_room() {
-        return Ok(room_and_membership(storage, account, chat)?.0.id);
+        return Ok(room_for(storage, account, Deed::Read, chat)?.id);
     }
     storage.first_account_named(chat)?.ok_or(Refused(ErrCode::NoSuchUser))
 }

@@ -8,9 +8,9 @@ use super::rooms::groups::is_group;
 use super::{Op, OpKind, ReplyShape, Request};
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
-use crate::core::membership::room_and_membership;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, room_for};
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::features::Feature;
 use crate::grammar::field::given;
@@ -22,7 +22,7 @@ use crate::types::{AccountId, Choice, EventKind, Level, MessageId, Name, Princip
 
 pub(super) const NOTIFY: Op = Op {
     name: "notify",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |args| if args.contains('|') { OpKind::Keyed } else { OpKind::Read },
     help: "notify|name|level or notify|#room|level: which of its messages alert you, on all devices: all, mentioned, nothing or default; \
            notify|#room: your level and its default; notify: your chats with unread mentions or a level of their own",
@@ -44,7 +44,7 @@ pub(super) const NOTIFY: Op = Op {
 
 pub(super) const BLOCK: Op = Op {
     name: "block",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Keyed },
     help: "block|name: this account can neither write to you nor add you to rooms; block: those that you have blocked",
     examples: &["block", "block|bob"],
@@ -57,7 +57,7 @@ pub(super) const BLOCK: Op = Op {
 
 pub(super) const UNBLOCK: Op = Op {
     name: "unblock",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |_| OpKind::Keyed,
     help: "unblock|name: removes the block",
     examples: &["unblock|bob"],
@@ -142,7 +142,7 @@ impl ChoiceRequest {
     /// Validates the request, and returns the id of the account or room that it is about.
     fn examine<S: Storage>(&self, storage: &S, me: &Principal) -> OrRefused<AccountId, S> {
         let about = match self.action {
-            _ if self.about.is_room() => Some(room_and_membership(storage, me.id, &self.about)?.0.id),
+            _ if self.about.is_room() => Some(room_for(storage, me.id, Deed::Read, &self.about)?.id),
             ChoiceAction::Level(_) => storage.first_account_named(&self.about)?,
             ChoiceAction::Block(_) => storage.account_id(&self.about)?,
         };

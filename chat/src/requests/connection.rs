@@ -2,12 +2,13 @@
 
 use super::arguments::no_args;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::rights::Deed;
 use crate::grammar::field::given;
 use crate::types::Text;
 
 pub(super) const STATUS: Op = Op {
     name: "status",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |_| OpKind::Read,
     help: "status: the replicas of the cluster, as this one knows them",
     examples: &["status"],
@@ -17,7 +18,7 @@ pub(super) const STATUS: Op = Op {
 
 pub(super) const PING: Op = Op {
     name: "ping",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |_| OpKind::Read,
     help: "ping or ping|text: returns the text",
     examples: &["ping|hello"],
@@ -27,7 +28,7 @@ pub(super) const PING: Op = Op {
 
 pub(super) const HELP: Op = Op {
     name: "help",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |_| OpKind::Read,
     help: "help: shows these lines",
     examples: &["help"],
@@ -37,7 +38,7 @@ pub(super) const HELP: Op = Op {
 
 pub(super) const QUIT: Op = Op {
     name: "quit",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |_| OpKind::Unkeyed,
     help: "quit: closes the connection after the replies to earlier requests",
     examples: &["quit"],
@@ -47,7 +48,7 @@ pub(super) const QUIT: Op = Op {
 
 pub(super) const CODES: Op = Op {
     name: "codes",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |_| OpKind::Read,
     help: "codes: a code for each text by which this replica gives a reason that a client may act on",
     examples: &["codes"],

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::arguments::{BadArguments, point, required};
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::rights::Deed;
 use crate::core::visible::Reach;
 use crate::grammar::Refusal;
 use crate::storage::HistoryPosition;
@@ -13,7 +14,7 @@ use crate::types::{AccountId, Facts, Message, MessageId, Name, Room};
 
 pub(super) const FIND: Op = Op {
     name: "find",
-    needs_login: true,
+    deeds: &[Deed::LookInto],
     kind: |_| OpKind::Read,
     help: "find|words: the newest 50 of your messages with all words; \"a phrase\", beg*, from:name, in:name, in:#room, has:file, has:link, before: and after: (an id, a date or a time) narrow the search; in:all adds all public rooms",
     examples: &["find|text", "find|from:ann", "find|in:all"],

@@ -6,6 +6,7 @@ use std::num::NonZeroU32;
 
 use super::arguments::{BadArguments, count, point};
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::rights::Deed;
 use crate::grammar::field::given;
 use crate::limits::{HISTORY_MESSAGES_DEFAULT, HISTORY_MESSAGES_MAX};
 use crate::storage::{HistoryPage, HistoryPosition};
@@ -13,7 +14,7 @@ use crate::types::{MessageId, Name};
 
 pub(super) const HISTORY: Op = Op {
     name: "history",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Read,
     help: "history or history|name|before|n or history|name|>after|n: your messages, with name or #room only (empty: \
            with all): the newest n older than id before, or the oldest n newer than id after; n is at most 1000",

@@ -11,6 +11,7 @@ use super::{Op, OpKind, ReplyShape, Request};
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::Deed;
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::core::saved::{Saved, SavedItem, chat_of, read_items};
 use crate::grammar::{ErrCode, Millis, OkLine, Refusal, number, numbers, split_field};
@@ -27,7 +28,7 @@ const ITEMS_PER_READ: usize = 100;
 
 pub(super) const LATER: Op = Op {
     name: "later",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Keyed },
     help: "later|id or later|id|time: saves the message, and @pager reminds you at that time or after that duration; later|id|done: \
            removes it; later: your saved messages",

@@ -2,12 +2,12 @@
 
 use super::arguments::{BadArguments, count, id, id_and_text, pair, required};
 use super::{Op, OpKind, ReplyShape, Request, retention, successors};
-use crate::core::access::has_blocked;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
 use crate::core::message_extras::MessageExtras;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, has_blocked, require};
 use crate::core::versions;
 use crate::features::Feature;
 use crate::grammar::{ErrCode, Refusal, split_field};
@@ -17,7 +17,7 @@ use crate::types::{AccountId, IdRange, Message, MessageId, MessageIds, Name, PAG
 
 pub(super) const SEND: Op = Op {
     name: "send",
-    needs_login: true,
+    deeds: &[Deed::Write],
     kind: |_| OpKind::Keyed,
     help: "send|name|text or send|#room|text: stores the message and pushes it to every session of the recipient or of the members",
     examples: &["send|bob|hello", "send|#ops|hello"],
@@ -34,7 +34,7 @@ pub(super) const SEND: Op = Op {
 
 pub(super) const REPLY: Op = Op {
     name: "reply",
-    needs_login: true,
+    deeds: &[Deed::Write],
     kind: |_| OpKind::Keyed,
     help: "reply|id|text: sends a message to the chat of this one, as a reply to it",
     examples: &["reply|7|hello"],
@@ -44,7 +44,7 @@ pub(super) const REPLY: Op = Op {
 
 pub(super) const MENTIONS: Op = Op {
     name: "mentions",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Read,
     help: "mentions|id: the @names in the message that match no one in its chat; mentions|#room|text: how many \
            people the text would reach there through the rooms that it mentions",
@@ -60,7 +60,7 @@ pub(super) const MENTIONS: Op = Op {
 
 pub(super) const DELIVER: Op = Op {
     name: "deliver",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Unkeyed,
     help: "deliver or deliver|n: your undelivered messages, oldest first, at most n",
     examples: &["deliver", "deliver|2"],
@@ -70,7 +70,7 @@ pub(super) const DELIVER: Op = Op {
 
 pub(super) const ACK: Op = Op {
     name: "ack",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |args| if matches!(id(args), Ok(MessageId(0))) { OpKind::Unkeyed } else { OpKind::Keyed },
     help: "ack|id: confirms the messages up to id that this connection was shown; from now on only this marks them as delivered",
     examples: &["ack|0", "ack|7"],
@@ -83,7 +83,7 @@ pub(super) const ACK: Op = Op {
 
 pub(super) const ERASE: Op = Op {
     name: "erase",
-    needs_login: true,
+    deeds: &[Deed::Write, Deed::EraseOthers],
     kind: |_| OpKind::Keyed,
     help: "erase|id or erase|id,id: removes these messages from your mailbox, or from a room for everybody; all of \
            them or none, at most 1000",
@@ -161,8 +161,8 @@ pub(crate) fn find_all<S: Storage>(storage: &S, account: AccountId, ids: &Messag
         }
         let (room, sender) = storage.room_and_sender(*id)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
         storage.member(room, account)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
-        if sender != account && storage.room(room)?.is_none_or(|room| room.owner != Some(account)) {
-            return Err(Refused(ErrCode::Forbidden));
+        if sender != account {
+            require(storage, account, Deed::EraseOthers, &storage.room(room)?.ok_or(Refused(ErrCode::Forbidden))?)?;
         }
         found.room_messages.push((room, *id));
     }

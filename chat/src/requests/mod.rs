@@ -18,6 +18,7 @@
 use std::fmt;
 use std::num::NonZeroU32;
 
+use crate::core::rights::Deed;
 use crate::grammar::control::Quoted;
 pub use crate::grammar::numbers;
 use crate::grammar::{ErrCode, Millis, Refusal, split_field};
@@ -312,8 +313,8 @@ impl Request {
 pub(crate) struct Op {
     /// The op's name, in lower case.
     pub name: &'static str,
-    /// Whether the connection must be logged in. `ack|0`, `ticket|end|name|sha256` and `link|token|accept` are exceptions.
-    pub needs_login: bool,
+    /// What its forms do. All but [`Deed::Connect`] need a login; `ack|0`, `ticket|end|name|sha256` and `link|token|accept` are exceptions.
+    pub deeds: &'static [Deed],
     /// Classifies a request by its arguments. It does not validate them, because a later release may accept more.
     pub kind: fn(&str) -> OpKind,
     /// The op's line of help, after `help|<number>|<name>|`: its forms, a colon, and what it does.
@@ -427,6 +428,12 @@ ops! {
     QUIT: connection,
 }
 
+/// Returns the names of the ops that can do a deed.
+#[cfg(test)]
+pub(crate) fn ops_for(deed: Deed) -> impl Iterator<Item = &'static str> {
+    OPS.iter().filter(move |(_, op)| op.deeds.contains(&deed)).map(|(_, op)| op.name)
+}
+
 fn matches_word((number, op): &(&str, Op), word: &[u8]) -> bool {
     number.as_bytes() == word || op.name.as_bytes().eq_ignore_ascii_case(word)
 }
@@ -512,7 +519,7 @@ fn parse_request(word: &str, op: Option<&Op>, args: &str, is_logged_in: bool) ->
         Err(refusal) if refusal.code == ErrCode::BadRequest => Err(refusal),
         Ok(request @ (Request::Manual | Request::Revoke { .. })) => Ok(request),
         Ok(Request::Accept(_)) if !is_logged_in => Err(Refusal::of(ErrCode::NotLoggedIn)),
-        _ if op.needs_login && !is_logged_in => Err(Refusal::of(ErrCode::NotLoggedIn)),
+        _ if !op.deeds.contains(&Deed::Connect) && !is_logged_in => Err(Refusal::of(ErrCode::NotLoggedIn)),
         request => request,
     }
 }

@@ -2,12 +2,13 @@
 
 use super::arguments::page;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::rights::Deed;
 use crate::grammar::field::given;
 use crate::types::{Name, Pattern, Regex};
 
 pub(super) const LIST: Op = Op {
     name: "list",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |_| OpKind::Read,
     help: "list|regex or list|>after|regex: the accounts whose names match, sorted (empty: all)",
     examples: &["list"],
@@ -17,7 +18,7 @@ pub(super) const LIST: Op = Op {
 
 pub(super) const WHO: Op = Op {
     name: "who",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |_| OpKind::Read,
     help: "who or who|regex: the accounts that are online, as far as this replica knows (empty: all)",
     examples: &["who"],

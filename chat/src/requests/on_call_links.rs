@@ -2,9 +2,9 @@
 //!
 //! Anybody may read a public room, so the link reveals nothing. A mention in a private room or a direct chat reaches only its readers.
 
-use crate::core::access::has_blocked;
 use crate::core::context::ApplyContext;
 use crate::core::mentions::is_reached_by_link;
+use crate::core::rights::has_blocked;
 use crate::storage::Storage;
 use crate::types::{MessageId, MessageLink, OnCallMention, Principal, Room};
 

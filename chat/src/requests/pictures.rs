@@ -5,10 +5,10 @@
 
 use std::fmt::{self, Write};
 
-use crate::core::access::require_admin;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::require_admin;
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::grammar::field::given;
 use crate::grammar::{ErrCode, OkLine, Refusal, numbers, split_field};

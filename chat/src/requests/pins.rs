@@ -8,6 +8,7 @@ use super::{Op, OpKind, ReplyShape, Request};
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::Deed;
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::core::visible::{VisibleMessage, visible_message};
 use crate::grammar::{ErrCode, OkLine, Refusal, number, numbers};
@@ -17,7 +18,7 @@ use crate::types::{EventKind, Fact, MessageId, Name, Principal};
 
 pub(super) const PIN: Op = Op {
     name: "pin",
-    needs_login: true,
+    deeds: &[Deed::Write],
     kind: |_| OpKind::Keyed,
     help: "pin|id: pins the message in its room",
     examples: &["pin|7"],
@@ -27,7 +28,7 @@ pub(super) const PIN: Op = Op {
 
 pub(super) const UNPIN: Op = Op {
     name: "unpin",
-    needs_login: true,
+    deeds: &[Deed::Write],
     kind: |_| OpKind::Keyed,
     help: "unpin|id: removes the pin of the message",
     examples: &["unpin|7"],
@@ -37,7 +38,7 @@ pub(super) const UNPIN: Op = Op {
 
 pub(super) const PINS: Op = Op {
     name: "pins",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Read,
     help: "pins|#room: the pinned messages of the room, oldest first",
     examples: &["pins|#ops"],

@@ -9,6 +9,7 @@ use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::Deed;
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::features::Feature;
 use crate::grammar::control::Quoted;
@@ -22,7 +23,7 @@ use crate::types::{AccountId, DisplayName, EventKind, Name, PasswordReset, Princ
 
 pub(super) const PEOPLE: Op = Op {
     name: "people",
-    needs_login: true,
+    deeds: &[Deed::FindPeople],
     kind: |_| OpKind::Read,
     help: "people|text or people|>after|text: the accounts whose name or display name contains the text (empty: all)",
     examples: &["people|b"],
@@ -38,7 +39,7 @@ pub(super) const PEOPLE: Op = Op {
 
 pub(super) const WHOIS: Op = Op {
     name: "whois",
-    needs_login: true,
+    deeds: &[Deed::FindPeople],
     kind: |_| OpKind::Read,
     help: "whois|name or whois|name|name…: the role, pause, display name, picture and status of up to 100 accounts",
     examples: &["whois|bob"],
@@ -48,7 +49,7 @@ pub(super) const WHOIS: Op = Op {
 
 pub(super) const TRAITS: Op = Op {
     name: "traits",
-    needs_login: true,
+    deeds: &[Deed::FindPeople],
     kind: |_| OpKind::Read,
     help: "traits|name or traits|name|name…: what is special about up to 100 accounts, such as being an imported bot",
     examples: &["traits|bob"],
@@ -69,7 +70,7 @@ pub(crate) fn account_names(args: &str) -> Result<Vec<Name>, BadArguments> {
 
 pub(super) const PROFILE: Op = Op {
     name: "profile",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Keyed },
     help: "profile or profile|name|text or profile|status|until|text or profile|pause|1h or profile|quiet|22:00-07:00[Europe/Berlin]: shows \
            your settings, or sets your display name, status, pause of notifications, or daily quiet hours; an empty value removes it",

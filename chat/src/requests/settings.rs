@@ -3,11 +3,12 @@
 use super::arguments::{BadArguments, pair};
 use super::paging::schedule;
 use super::{Op, OpKind, ReplyShape, rooms};
+use crate::core::rights::Deed;
 use crate::grammar::split_field;
 
 pub(super) const SET: Op = Op {
     name: "set",
-    needs_login: true,
+    deeds: &[Deed::SetTopic, Deed::ChangeRoom, Deed::GiveUp, Deed::SetSchedule],
     kind: |_| OpKind::Keyed,
     help: "set|#room|setting|value: only for its owner: topic, owner, access (open or closed), notify (all, mentioned or nothing), \
            topic_by (owner or members), rotation, then, callers (members or anyone), hours, hours_for, escalate and ack_timeout. \

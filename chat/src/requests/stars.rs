@@ -10,6 +10,7 @@ use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::Deed;
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::grammar::{ErrCode, OkLine, Refusal, numbers, split_field};
 use crate::limits::STARS_MAX;
@@ -21,7 +22,7 @@ const OFF: &str = "off";
 
 pub(super) const STAR: Op = Op {
     name: "star",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Keyed },
     help: "star|chat: stars the chat on all your devices; star|chat|off: removes the star; star: your starred chats",
     examples: &["star", "star|#ops", "star|bob", "star|#ops|off"],

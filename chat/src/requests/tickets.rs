@@ -10,6 +10,7 @@ use super::{Op, OpKind, ReplyShape, Request};
 use crate::core::context::ApplyContext;
 use crate::core::effect::Effect;
 use crate::core::outcome::Outcome;
+use crate::core::rights::Deed;
 use crate::features::Feature;
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
 use crate::pager::chat_changes;
@@ -18,7 +19,7 @@ use crate::types::{AccountId, MessageId, Name, TicketDetails, TicketHash, Ticket
 
 pub(super) const TICKET: Op = Op {
     name: "ticket",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |_| OpKind::Repeatable,
     help: "ticket or ticket|end or ticket|end|name|sha256: creates a ticket, which replaces the password at login; or \
            revokes this one, or the account's ticket with this SHA-256, which needs no login",

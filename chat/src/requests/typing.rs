@@ -3,8 +3,8 @@
 use super::arguments::{BadArguments, id, no_args, required};
 use super::rooms::messages::room_for_message;
 use super::{Op, OpKind, ReplyShape, Request};
-use crate::core::access::has_blocked;
 use crate::core::context::{OrRefused, Refused};
+use crate::core::rights::{Deed, has_blocked};
 use crate::grammar::field::given;
 use crate::grammar::{ErrCode, split_field};
 use crate::storage::Storage;
@@ -15,7 +15,7 @@ const BLOCKS_MAX: usize = 40;
 
 pub(super) const TYPING: Op = Op {
     name: "typing",
-    needs_login: true,
+    deeds: &[Deed::Write],
     kind: |_| OpKind::Read,
     help: "typing|on or typing|off: whether this connection is told who is typing; typing|active|chat or typing|done|chat: tells the \
            others in the chat, and the root of a thread may follow",

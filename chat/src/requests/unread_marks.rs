@@ -13,6 +13,7 @@ use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::Deed;
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::grammar::{ErrCode, OkLine, Refusal, number, numbers, split_field};
 use crate::storage::encoding::encode_fields;
@@ -23,7 +24,7 @@ const MARKS_MAX: usize = 100;
 
 pub(super) const UNREAD: Op = Op {
     name: "unread",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Keyed },
     help: "unread|chat|id: marks the chat as unread from this message on; unread|chat|off: removes the mark; unread: your marks",
     examples: &["unread", "unread|#ops|7", "unread|bob|7", "unread|#ops|off"],

@@ -2,6 +2,7 @@
 
 use super::arguments::{BadArguments, required};
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::rights::Deed;
 use crate::core::versions::Version;
 use crate::features::Feature;
 use crate::limits::VERSIONS_MAX;
@@ -10,7 +11,7 @@ use crate::types::{AccountId, MessageId, Name};
 
 pub(super) const VERSIONS: Op = Op {
     name: "versions",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Read,
     help: "versions|chat,chat: for up to 200 chats, the newest id, and a number that changes when an older message does",
     examples: &["versions|#ops,bob"],

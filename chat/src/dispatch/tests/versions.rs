@@ -60,7 +60,7 @@ fn a_version_changes_for_exactly_those_who_would_see_a_difference_in_an_old_mess
 
 #[test]
 fn expiry_changes_the_versions() {
-    let mut world = play("");
+    let mut world = play("accounts 9");
     let quota = Quota { retention: Some(1), ..Quota::NONE };
     let step = |world: &mut World, command: &Command| {
         world.index += 1;

@@ -14,7 +14,7 @@
 use super::hook_order::Order;
 use crate::core::context::{ApplyContext, OrRefused};
 use crate::core::outcome::Outcome;
-use crate::core::programs::{PAGING, room_for};
+use crate::core::rights::{Deed, room_for};
 use crate::features::Feature;
 use crate::grammar::Millis;
 use crate::limits::ORDERED_ALERTS_MAX;
@@ -85,7 +85,7 @@ pub(crate) fn apply<S: Storage>(
         PagingRequest::Heartbeat { room, name, .. } => (room, Subject::Job(name), Kind::Resolve),
         _ => return perform(storage, entry),
     };
-    let room = room_for(storage, me.id, room, PAGING)?;
+    let room = room_for(storage, me.id, Deed::Page, room)?;
     let alert = subject.alert_id(me, &room);
     let known = storage.alert_arrivals(room.id, alert)?.unwrap_or_else(|| AlertArrivals::new(room.id, alert));
     let arrival = as_of_entry(timing.arrival, entry.time);

@@ -3,14 +3,12 @@
 use super::details::TimelineDetails;
 use super::events::{named_member, register_room};
 use super::{archives, interruptions, records, retention, snoozes, tracking, whole_rooms};
-use crate::core::access::has_blocked;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
 use crate::core::followers;
-use crate::core::membership::room_and_membership;
 use crate::core::message_extras::MessageExtras;
 use crate::core::outcome::Outcome;
-use crate::core::programs::{PAGING, room_for};
+use crate::core::rights::{Deed, has_blocked, require, room_for};
 use crate::features::Feature;
 use crate::grammar::ErrCode;
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX};
@@ -47,7 +45,7 @@ pub(crate) fn check_trigger<S: Storage>(
     only: Option<&Name>,
     dedup: Option<&Dedup>,
 ) -> OrRefused<TriggerPlan, S> {
-    let room = room_for(storage, me.id, room, PAGING)?;
+    let room = room_for(storage, me.id, Deed::Page, room)?;
     let only = only.map(|name| named_member(storage, &room, name)).transpose()?;
     if let Some(dedup) = dedup
         && let Some(incident) = storage.incident_with_dedup(room.id, me.id, dedup)?
@@ -194,8 +192,9 @@ pub(crate) fn room_of_incident<S: Storage>(storage: &S, account: AccountId, id: 
     let no_incident = || Refused(ErrCode::NoSuchMessage);
     let (room, _) = storage.room_and_sender(id)?.ok_or_else(no_incident)?;
     storage.facts(id)?.incident_events().next().ok_or_else(no_incident)?;
-    storage.member(room, account)?.ok_or(Refused(ErrCode::NotAMember))?;
-    storage.room(room)?.ok_or_else(no_incident)
+    // A deleted room has no members.
+    let room = storage.room(room)?.ok_or(Refused(ErrCode::NotAMember))?;
+    require(storage, account, Deed::Answer, &room).map(|()| room)
 }
 
 /// Refuses what [`select`] would refuse.
@@ -203,8 +202,8 @@ pub(crate) fn check_selector<S: Storage>(storage: &S, me: &Principal, which: &In
     match which {
         IncidentSelector::Id(id) => room_of_incident(storage, me.id, *id).map(drop),
         IncidentSelector::Ids(_) => Ok(()),
-        IncidentSelector::Dedup(room, _) => room_for(storage, me.id, room, PAGING).map(drop),
-        IncidentSelector::Triggered(room) => room_and_membership(storage, me.id, room).map(drop),
+        IncidentSelector::Dedup(room, _) => room_for(storage, me.id, Deed::Page, room).map(drop),
+        IncidentSelector::Triggered(room) => room_for(storage, me.id, Deed::Answer, room).map(drop),
     }
 }
 
@@ -220,12 +219,12 @@ fn select<S: Storage>(
             groups.push((room_of_incident(storage, me.id, *id)?, Vec::from_iter(storage.incident(*id)?)));
         }
         IncidentSelector::Dedup(room, dedup) => {
-            let room = room_for(storage, me.id, room, PAGING)?;
+            let room = room_for(storage, me.id, Deed::Page, room)?;
             let incident = storage.incident_with_dedup(room.id, me.id, dedup)?;
             groups.push((room, Vec::from_iter(incident)));
         }
         IncidentSelector::Triggered(room) => {
-            let (room, _) = room_and_membership(storage, me.id, room)?;
+            let room = room_for(storage, me.id, Deed::Answer, room)?;
             let incidents = storage.triggered_incidents(room.id, usize::MAX)?;
             groups.push((room, incidents));
         }

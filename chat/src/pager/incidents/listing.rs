@@ -6,7 +6,7 @@ use std::collections::BinaryHeap;
 use bytes::{Bytes, BytesMut};
 
 use crate::core::context::OrRefused;
-use crate::core::membership::room_and_membership;
+use crate::core::rights::{Deed, room_for};
 use crate::grammar::{Acknowledgement, DataLine, PageFields};
 use crate::limits::{INCIDENTS_DURING_HOLD_MAX, INCIDENTS_MAX, PAGE_TEXT_CHARS_MAX};
 use crate::pager::arguments::IncidentScope;
@@ -18,7 +18,7 @@ use crate::types::{AccountId, Fact, MessageId, Name, Text};
 pub(crate) fn ids<S: Storage>(storage: &S, account: AccountId, scope: &IncidentScope) -> OrRefused<Vec<MessageId>, S> {
     let rooms = match scope {
         IncidentScope::One(id) => return Ok(vec![*id]),
-        IncidentScope::Room(room) => vec![room_and_membership(storage, account, room)?.0.id],
+        IncidentScope::Room(room) => vec![room_for(storage, account, Deed::Answer, room)?.id],
         IncidentScope::All => storage.rooms_of(account, usize::MAX)?.into_iter().map(|(room, _)| room).collect(),
     };
     let mut ids = oldest_incidents(storage, &rooms)?;

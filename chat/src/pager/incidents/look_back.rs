@@ -6,7 +6,7 @@ use super::details::TimelineDetails;
 use super::lifecycle::room_of_incident;
 use super::listing::beginning;
 use crate::core::context::OrRefused;
-use crate::core::membership::room_and_membership;
+use crate::core::rights::{Deed, room_for};
 use crate::grammar::{DataLine, Millis, PageFields};
 use crate::limits::{INCIDENT_EVENTS_MAX, QUERY_FACTS_MAX, QUERY_PAGE_MESSAGES};
 use crate::pager::arguments::LookBack;
@@ -37,7 +37,7 @@ pub(crate) fn answer<S: Storage>(
     match wanted {
         LookBack::Timeline(id) => Ok(timeline(storage, room_of_incident(storage, account, *id)?.id, *id)?),
         LookBack::Resolved { room, from, before } => {
-            let room = room_and_membership(storage, account, room)?.0.id;
+            let room = room_for(storage, account, Deed::Answer, room)?.id;
             Ok(resolved(storage, room, *from, *before, limit.min(QUERY_PAGE_MESSAGES), bytes_max)?)
         }
     }

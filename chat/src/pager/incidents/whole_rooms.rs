@@ -2,8 +2,8 @@
 
 use super::lifecycle;
 use crate::core::context::{ApplyContext, OrRefused};
-use crate::core::membership::room_and_membership;
 use crate::core::outcome::Outcome;
+use crate::core::rights::{Deed, room_for};
 use crate::features::Feature;
 use crate::grammar::Millis;
 use crate::storage::encoding::encode_fields;
@@ -53,7 +53,7 @@ pub(crate) fn acknowledge_some<S: Storage>(
     room: &Name,
     duration: Option<&TimeSpan>,
 ) -> OrRefused<Outcome, S> {
-    let (room, _) = room_and_membership(storage, me.id, room)?;
+    let room = room_for(storage, me.id, Deed::Answer, room)?;
     let earlier = storage
         .row::<Progress>(me.id, &room.id)?
         .filter(|earlier| entry.time.0.abs_diff(earlier.time.0) < CONTINUES_WITHIN_MILLIS);

@@ -4,7 +4,7 @@ use super::monitors::MonitorDetails;
 use super::outages::Novelty;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::outcome::Outcome;
-use crate::core::programs::{PAGING, has_key, room_for};
+use crate::core::rights::{Deed, PAGING, has_key, room_for};
 use crate::features::Feature;
 use crate::grammar::{ErrCode, Millis};
 use crate::limits::JOB_HEARTBEATS_MAX;
@@ -30,7 +30,7 @@ pub(crate) fn check<S: Storage>(
     name: &JobName,
     action: &JobAction,
 ) -> OrRefused<(Room, Option<JobHeartbeat>), S> {
-    let room = room_for(storage, me.id, room, PAGING)?;
+    let room = room_for(storage, me.id, Deed::Page, room)?;
     let heartbeat = storage.job_heartbeat(room.id, name)?;
     let creates = heartbeat.is_none() && *action != JobAction::Remove;
     if creates && storage.job_heartbeats_count(room.id)? >= JOB_HEARTBEATS_MAX as u64 {

@@ -15,8 +15,8 @@ use super::notifications;
 use super::outages::Novelty;
 use crate::core::context::{ApplyContext, OrRefused};
 use crate::core::outcome::Outcome;
-use crate::core::programs::{PAGING, room_for};
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, room_for};
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::features::Feature;
 use crate::grammar::{ErrCode, Millis, OkLine, Refusal, number, split_field};
@@ -184,7 +184,7 @@ impl Rule for Box<MonitorRequest> {
     fn check<S: Storage>(&self, storage: &S, quota: &Quota, me: &Principal) -> OrRefused<(), S> {
         // A monitor cannot be a caller.
         if let Some(room) = self.request.room() {
-            room_for(storage, me.id, room, PAGING)?;
+            room_for(storage, me.id, Deed::Page, room)?;
         }
         self.request.check(storage, quota, me)
     }
@@ -198,7 +198,7 @@ impl Rule for Box<MonitorRequest> {
         let Some(room) = self.request.room().filter(|_| storage.has_feature(Feature::IncidentRecords)) else {
             return self.request.apply(storage, me, entry);
         };
-        let room = room_for(storage, me.id, room, PAGING)?.id;
+        let room = room_for(storage, me.id, Deed::Page, room)?.id;
         self.request.check_duration::<S>(entry)?;
         let outcome = if storage.has_feature(Feature::ThreeRules) {
             notifications::apply(storage, entry, me, &self.request, &self.details)?

@@ -4,7 +4,7 @@ use super::monitors::{MonitorDetails, MonitorRequest};
 use super::outages::{Decision, KeyHistory, Latest, Notification, Novelty, Original, Says, SenderKind, Statement};
 use crate::core::context::{ApplyContext, OrRefused};
 use crate::core::outcome::Outcome;
-use crate::core::programs::{PAGING, room_for};
+use crate::core::rights::{Deed, room_for};
 use crate::features::Feature;
 use crate::grammar::Millis;
 use crate::limits::ORDERED_ALERTS_MAX;
@@ -56,7 +56,7 @@ pub(crate) fn apply<S: Storage>(
         PagingRequest::Heartbeat { room, name, .. } => (room, Some(Subject::Job(name))),
         _ => return request.perform(storage, me, entry),
     };
-    let intake = Intake { me, room: room_for(storage, me.id, room, PAGING)?, request, details, subject };
+    let intake = Intake { me, room: room_for(storage, me.id, Deed::Page, room)?, request, details, subject };
     match subject {
         Some(Subject::Key(dedup)) => intake.apply(storage, entry, alert_id(me.id, dedup.as_str())),
         Some(Subject::Job(name)) => intake.apply(storage, entry, alert_id(intake.room.id, name.as_str())),
@@ -72,7 +72,7 @@ pub(crate) fn postpone_pages<S: Storage>(
     MonitorRequest { details, request }: &MonitorRequest,
 ) -> OrRefused<bool, S> {
     let PagingRequest::Resolve(IncidentSelector::Dedup(room, dedup)) = &**request else { return Ok(false) };
-    let room = room_for(storage, me.id, room, PAGING)?;
+    let room = room_for(storage, me.id, Deed::Page, room)?;
     let intake = Intake { me, room, request, details, subject: Some(Subject::Key(dedup)) };
     let Some(incident) = intake.open_incident(storage)? else { return Ok(false) };
     let recovery = intake.notification(storage, Some(&incident), entry.time)?;

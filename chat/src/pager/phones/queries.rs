@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::taps::{awaits_test, covered_incidents, recipient, waiting_incidents};
 use crate::core::context::OrRefused;
-use crate::core::membership::room_and_membership;
+use crate::core::rights::{Deed, room_for};
 use crate::pager::alone;
 use crate::pager::incidents::records::unanswered_flap;
 use crate::pager::schedule::room_schedule::{everyone, schedule};
@@ -61,7 +61,7 @@ pub(crate) fn reach<S: Storage>(
     account: AccountId,
     room: &Name,
 ) -> OrRefused<Vec<(Name, Vec<Contact>)>, S> {
-    let schedule = schedule(storage, room_and_membership(storage, account, room)?.0.id)?;
+    let schedule = schedule(storage, room_for(storage, account, Deed::ReadSchedule, room)?.id)?;
     let mut people = Vec::new();
     for (account, name) in schedule.names.into_iter().filter(|(id, _)| schedule.available.contains(id)) {
         people.push((name, current(storage, account)?));

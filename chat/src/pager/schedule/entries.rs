@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::room_schedule::{Schedule, add_names, schedule_with};
 use crate::core::context::OrRefused;
-use crate::core::membership::room_and_membership;
+use crate::core::rights::{Deed, room_for};
 use crate::features::Feature;
 use crate::grammar::Millis;
 use crate::limits::SHIFTS_MAX;
@@ -126,7 +126,7 @@ pub(crate) fn read<S: Storage>(
     draft: Option<&DraftRotation>,
     now: Millis,
 ) -> OrRefused<ScheduleEntries, S> {
-    let (room, _) = room_and_membership(storage, account, room)?;
+    let room = room_for(storage, account, Deed::ReadSchedule, room)?;
     let mut paging = storage.room_paging(room.id)?.unwrap_or_default();
     let mut origins = BTreeMap::new();
     for id in paging.overrides.iter().filter(|one| one.until > now).map(Override::entry_id) {

@@ -10,9 +10,9 @@ use super::held::{Holding, HoursFor};
 use super::target_setting::targeted_by;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
-use crate::core::membership::room_and_membership;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, may, room_for};
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::features::Feature;
 use crate::grammar::numbers::{MAINTENANCE, SET};
@@ -59,11 +59,8 @@ pub enum HoldChange {
 
 impl HoldRequest {
     fn permitted_room<S: Storage>(&self, storage: &S, me: &Principal) -> OrRefused<Room, S> {
-        let (room, _) = room_and_membership(storage, me.id, &self.room)?;
-        if matches!(self.change, HoldChange::Hours(_) | HoldChange::HoursFor(_)) && room.owner != Some(me.id) {
-            return Err(Refused(ErrCode::Forbidden));
-        }
-        Ok(room)
+        let sets_hours = matches!(self.change, HoldChange::Hours(_) | HoldChange::HoursFor(_));
+        room_for(storage, me.id, if sets_hours { Deed::SetSchedule } else { Deed::Cover }, &self.room)
     }
 }
 
@@ -135,12 +132,18 @@ impl Rule for Box<HoldRequest> {
             HoldChange::Maintenance(Some(duration)) => {
                 let until = Millis(now.0.saturating_add(duration.millis()));
                 let is_running = duty.maintenance_at(now).is_some();
-                duty = with_maintenance(duty, &room, Maintenance { by: me.id, since: now, until })
-                    .ok_or(Refused(ErrCode::Forbidden))?;
+                duty = with_maintenance(
+                    duty,
+                    may(storage, me.id, Deed::HoldLong, &room)?,
+                    Maintenance { by: me.id, since: now, until },
+                )
+                .ok_or(Refused(ErrCode::Forbidden))?;
                 let verb = if is_running { "set maintenance to end in" } else { "started maintenance for" };
                 format!("{verb} {duration}: pages are held until {}", notice_time(until))
             }
-            HoldChange::Plan(period) => plan(&mut duty, &room, me.id, period, now).map_err(Refused)?,
+            HoldChange::Plan(period) => {
+                plan(&mut duty, may(storage, me.id, Deed::HoldLong, &room)?, me.id, period, now).map_err(Refused)?
+            }
             HoldChange::Cancel(from) => {
                 let position = duty.planned.iter().position(|planned| planned.since == *from);
                 duty.planned.remove(position.ok_or(Refused(ErrCode::BadRequest))?);
@@ -243,9 +246,9 @@ fn store<S: Storage>(
     calls::report_held(storage, entry, room)
 }
 
-/// Starts maintenance or moves its end. Returns `None` if only the owner may do that.
-fn with_maintenance(mut duty: Duty, room: &Room, maintenance: Maintenance) -> Option<Duty> {
-    let Maintenance { by, since: now, until } = maintenance;
+/// Starts maintenance or moves its end. Returns `None` if that is too long.
+fn with_maintenance(mut duty: Duty, may_hold_long: bool, maintenance: Maintenance) -> Option<Duty> {
+    let Maintenance { since: now, until, .. } = maintenance;
     let millis = until.0 - now.0;
     let shortens = duty.maintenance_at(now).is_some_and(|running| until <= running.until);
     end_maintenance(&mut duty, now);
@@ -253,7 +256,7 @@ fn with_maintenance(mut duty: Duty, room: &Room, maintenance: Maintenance) -> Op
     let (spent, ended) = duty.spent;
     let spent = spent.saturating_sub(now.0.saturating_sub(ended.0) / HOUR_MILLIS * HOUR_MILLIS);
     let is_too_long = millis > MEMBER_MILLIS_MAX || spent + millis > SPENT_MILLIS_MAX;
-    if is_too_long && !shortens && room.owner != Some(by) {
+    if is_too_long && !shortens && !may_hold_long {
         return None;
     }
     let hold = Some(Hold { reason: HoldReason::Maintenance, until });
@@ -261,14 +264,14 @@ fn with_maintenance(mut duty: Duty, room: &Room, maintenance: Maintenance) -> Op
 }
 
 /// Plans maintenance in place of any with the same start, and describes that. The members' limit on the sum applies when it begins.
-fn plan(duty: &mut Duty, room: &Room, by: AccountId, period: &Period, now: Millis) -> Result<String, ErrCode> {
+fn plan(duty: &mut Duty, may_hold_long: bool, by: AccountId, period: &Period, now: Millis) -> Result<String, ErrCode> {
     let period = period.at(now).ok_or(ErrCode::BadRequest)?;
     let (since, until) = (period.start, period.end);
     let millis = until.0 - since.max(now).0;
     if millis > PAGING_DURATION_MILLIS_MAX {
         return Err(ErrCode::BadRequest);
     }
-    if millis > MEMBER_MILLIS_MAX && room.owner != Some(by) {
+    if millis > MEMBER_MILLIS_MAX && !may_hold_long {
         return Err(ErrCode::Forbidden);
     }
     duty.planned.retain(|planned| planned.since != since);
@@ -295,7 +298,8 @@ pub(crate) fn begin_planned<S: Storage>(
     let is_void = storage.has_feature(Feature::Departures) && !super::rosters::is_available(storage, room.id, by)?;
     // It must not shorten maintenance that is in progress, and it may have passed while the cluster was down.
     if !is_void && until > duty.maintenance_at(now).map_or(now, |running| running.until) {
-        let line = match with_maintenance(duty.clone(), room, Maintenance { by, since: now, until }) {
+        let may_hold_long = may(storage, by, Deed::HoldLong, room)?;
+        let line = match with_maintenance(duty.clone(), may_hold_long, Maintenance { by, since: now, until }) {
             Some(started) => {
                 duty = started;
                 format!("Planned maintenance has begun: pages are held until {}.", notice_time(until))

@@ -9,7 +9,7 @@ use super::absences::absentee;
 use super::room_schedule::{Schedule, schedule_for_list};
 use super::rosters::scheduled_rooms;
 use crate::core::context::OrRefused;
-use crate::core::membership::room_and_membership;
+use crate::core::rights::{Deed, room_for};
 use crate::grammar::{DataLine, Millis};
 use crate::limits::SHIFTS_MAX;
 use crate::pager::health::listed_rooms;
@@ -55,7 +55,7 @@ pub(crate) fn own_paging_rooms<S: Storage>(storage: &S, account: AccountId) -> R
 }
 
 pub(crate) fn duties<S: Storage>(storage: &S, account: AccountId, room: &Name) -> OrRefused<Schedule, S> {
-    Ok(schedule_for_list(storage, room_and_membership(storage, account, room)?.0.id)?)
+    Ok(schedule_for_list(storage, room_for(storage, account, Deed::ReadSchedule, room)?.id)?)
 }
 
 pub(crate) fn check_feed_key<S: Storage>(
@@ -76,7 +76,7 @@ pub(crate) fn past<S: Storage>(
     room: &Name,
     period: Range<Millis>,
 ) -> OrRefused<(Bytes, u64, Option<Millis>), S> {
-    let room = room_and_membership(storage, account, room)?.0.id;
+    let room = room_for(storage, account, Deed::ReadSchedule, room)?.id;
     let handoffs = storage.duty_records(room, DutyEventKind::Handoff, period.clone(), SHIFTS_MAX + 1)?;
     let pages = storage.duty_records(room, DutyEventKind::Page, period.clone(), COUNTED_PAGES_MAX + 1)?;
     let first_left_out = handoffs.get(SHIFTS_MAX).into_iter().chain(pages.get(COUNTED_PAGES_MAX));

@@ -3,8 +3,8 @@
 use super::entries::update_origins;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
-use crate::core::membership::room_and_membership;
 use crate::core::outcome::Outcome;
+use crate::core::rights::{Deed, room_for};
 use crate::features::Feature;
 use crate::grammar::{ErrCode, Millis, comma_separated, notice_time};
 use crate::limits::OVERRIDES_MAX;
@@ -24,10 +24,7 @@ pub(crate) fn check_set<S: Storage>(
     room: &Name,
     names: &[Name],
 ) -> OrRefused<(Room, Vec<AccountId>), S> {
-    let (room, _) = room_and_membership(storage, me.id, room)?;
-    if room.owner != Some(me.id) {
-        return Err(Refused(ErrCode::Forbidden));
-    }
+    let room = room_for(storage, me.id, Deed::SetSchedule, room)?;
     let accounts = names.iter().map(|name| named_member(storage, &room, name)).collect::<Result<_, _>>()?;
     Ok((room, accounts))
 }
@@ -124,7 +121,7 @@ pub(crate) fn check_override<S: Storage>(
     name: &Name,
     period: Option<&Period>,
 ) -> OrRefused<(Room, AccountId), S> {
-    let (room, _) = room_and_membership(storage, me.id, room)?;
+    let room = room_for(storage, me.id, Deed::Cover, room)?;
     let account = named_member(storage, &room, name)?;
     if period.is_some() && storage.has_feature(Feature::Safeguards) && storage.is_suspended(account)? {
         return Err(Refused(ErrCode::Forbidden));
@@ -187,7 +184,7 @@ pub(crate) fn without_entry<S: Storage>(
     room: &Name,
     id: u64,
 ) -> OrRefused<(Room, RoomPaging, Vec<String>), S> {
-    let (room, _) = room_and_membership(storage, me.id, room)?;
+    let room = room_for(storage, me.id, Deed::Cover, room)?;
     let mut paging = storage.room_paging(room.id)?.unwrap_or_default();
     let mut names = Vec::new();
     for removed in paging.overrides.extract_if(.., |one| one.entry_id() == id) {

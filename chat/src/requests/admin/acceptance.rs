@@ -2,10 +2,10 @@
 
 use std::fmt::{self, Write};
 
-use crate::core::access::can_see;
 use crate::core::context::{ApplyContext, OrRefused, Refused, catch_refusal};
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, may};
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::grammar::numbers::LINK;
 use crate::grammar::{ErrCode, OkLine, Refusal, number};
@@ -34,7 +34,7 @@ impl Acceptance {
             if !is_kept_out
                 && !rooms.contains(&room)
                 && storage.member(room.id, me.id)?.is_none()
-                && can_see(storage, link.creator, &room)?
+                && may(storage, link.creator, Deed::LookInto, &room)?
             {
                 rooms.push(room);
             }

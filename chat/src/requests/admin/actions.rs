@@ -2,11 +2,11 @@
 
 use std::fmt::{self, Write};
 
-use super::{ONLY_ADMINS, managed_account, visible_room};
-use crate::core::access::{can_see, require_admin};
+use super::{ONLY_ADMINS, managed_account};
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, may, require_admin, room_for_admin};
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::grammar::numbers::ADMIN;
 use crate::grammar::{ErrCode, OkLine, Refusal, number, split_field};
@@ -92,7 +92,7 @@ impl Rule for AdminAction {
             Self::Suspend(name) | Self::Resume(name) => managed_account(storage, name).map(drop),
             Self::Erase(id) => room_of_message(storage, me.id, *id).map(drop),
             Self::HandOver { room, owner } => {
-                other_member(storage, &visible_room(storage, me.id, room)?, owner).map(drop)
+                other_member(storage, &room_for_admin(storage, me.id, Deed::Moderate, room)?, owner).map(drop)
             }
         }
     }
@@ -113,7 +113,7 @@ impl Rule for AdminAction {
                 entry.erase(storage, &me.name, &[(room, *id)])?;
             }
             Self::HandOver { room, owner } => {
-                visible_room(storage, me.id, room)?;
+                room_for_admin(storage, me.id, Deed::Moderate, room)?;
                 entry.appoint_owner(storage, &me.name, room, owner)?;
             }
         }
@@ -167,7 +167,7 @@ fn link<S: Storage>(storage: &S, id: LinkId) -> OrRefused<Link, S> {
 fn room_of_message<S: Storage>(storage: &S, admin: AccountId, id: MessageId) -> OrRefused<AccountId, S> {
     if let Some((_, to)) = storage.sender_and_recipient(id)?
         && let Some(room) = storage.room(to)?
-        && can_see(storage, admin, &room)?
+        && may(storage, admin, Deed::LookInto, &room)?
         && storage.message_in_mailbox(room.id, id)?.is_some()
     {
         return Ok(room.id);

@@ -10,12 +10,11 @@
 
 use std::fmt::{self, Write};
 
-use super::{ONLY_ADMINS, is_newcomer, managed_account, visible_room};
-use crate::core::access::require_admin;
+use super::{ONLY_ADMINS, is_newcomer, managed_account};
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::outcome::Outcome;
-use crate::core::programs::refuse_program;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, refuse_program, require_admin, room_for_admin};
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::grammar::numbers::ADMIN;
 use crate::grammar::{ErrCode, Millis, OkLine, Refusal, number, split_field};
@@ -82,7 +81,8 @@ impl NewLink {
         require_admin(storage, me.id)?;
         match &self.request {
             LinkRequest::Invitation { rooms, .. } => {
-                let ids = rooms.iter().map(|name| visible_room(storage, me.id, name).map(|room| room.id));
+                let ids =
+                    rooms.iter().map(|name| room_for_admin(storage, me.id, Deed::Moderate, name).map(|room| room.id));
                 ids.collect::<Result<_, _>>().map(LinkPurpose::Invitation)
             }
             LinkRequest::Reset(name) => {

@@ -13,22 +13,21 @@ pub(crate) mod redemption;
 use super::arguments::{BadArguments, count, id, no_args, pair, required};
 use super::change::Change;
 use super::{Op, OpKind, ReplyShape, Request};
-use crate::core::access::can_see;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
-use crate::core::membership::room;
 use crate::core::outcome::Outcome;
+use crate::core::rights::Deed;
 use crate::grammar::field::given;
 use crate::grammar::{ErrCode, Refusal, split_field};
 use crate::limits::{INVITATION_MILLIS_MAX, LINK_ROOMS_MAX, LINK_USES_MAX};
 use crate::storage::{Account, ActivityRecord, Storage};
 use crate::types::pager::TimeSpan;
-use crate::types::{AccountId, LinkId, LinkToken, Name, Password, Principal, Room};
+use crate::types::{AccountId, LinkId, LinkToken, Name, Password, Principal};
 use actions::AdminAction;
 use links::LinkRequest;
 
 pub(super) const ADMIN: Op = Op {
     name: "admin",
-    needs_login: true,
+    deeds: &[Deed::Moderate, Deed::Administer],
     kind: |args| match split_field(args).map_or(args, |(action, _)| action).to_ascii_lowercase().as_str() {
         "links" | "newcomers" | "setup" => OpKind::Read,
         // A repeat has another token, so it cannot get the first answer. A second link is harmless, because nobody knows its token.
@@ -96,7 +95,7 @@ pub(super) const ADMIN: Op = Op {
 
 pub(super) const LINK: Op = Op {
     name: "link",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |args| if args.contains('|') { OpKind::Unkeyed } else { OpKind::Read },
     help: "link|token: describes the link with this token; link|token|accept: joins the rooms of an invitation with your account",
     examples: &["link|link-8fca93d98d5dc850aa8cd66303cb6580", "link|link-8fca93d98d5dc850aa8cd66303cb6580|accept"],
@@ -109,7 +108,7 @@ pub(super) const LINK: Op = Op {
 
 pub(super) const REDEEM: Op = Op {
     name: "redeem",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |_| OpKind::Unkeyed,
     help: "redeem|token|name|password: creates the account by an invitation, or sets its password by a reset link, and logs in",
     examples: &["redeem|link-8fca93d98d5dc850aa8cd66303cb6580|bob|password"],
@@ -157,12 +156,6 @@ pub(crate) fn is_newcomer<S: Storage>(storage: &S, account: AccountId) -> Result
         && storage.activity_record(account, ActivityRecord::Bot)?.is_none()
         && !storage.is_suspended(account)?
         && storage.tickets(account)?.is_empty())
-}
-
-/// Returns the room with this name, and refuses with `NO_SUCH_ROOM` if the admin cannot see it.
-pub(crate) fn visible_room<S: Storage>(storage: &S, admin: AccountId, name: &Name) -> OrRefused<Room, S> {
-    let room = room(storage, name)?;
-    if can_see(storage, admin, &room)? { Ok(room) } else { Err(Refused(ErrCode::NoSuchRoom)) }
 }
 
 /// Returns the account with this name, and refuses if it is an admin, whom only the operator manages.

@@ -4,11 +4,11 @@
 
 use std::fmt::{self, Write};
 
-use crate::core::access::can_see;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, may};
 use crate::grammar::numbers::REDEEM;
 use crate::grammar::{ErrCode, number, split_field};
 use crate::pager::chat_changes;
@@ -103,7 +103,7 @@ fn enter_rooms<S: Storage>(
         let Some(room) = storage.room(*id)? else { continue };
         let is_full = entry.quota.room_members.is_some_and(|max| room.members >= max);
         let is_member = storage.member(room.id, newcomer.id)?.is_some();
-        if rooms_left > 0 && !is_full && !is_member && can_see(storage, admin, &room)? {
+        if rooms_left > 0 && !is_full && !is_member && may(storage, admin, Deed::LookInto, &room)? {
             entry.enter(storage, newcomer, room, newcomer)?;
             rooms_left -= 1;
         }

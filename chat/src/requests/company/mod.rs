@@ -9,6 +9,7 @@ pub(crate) mod links;
 
 use super::arguments::BadArguments;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::rights::Deed;
 use crate::types::{LinkToken, Name, Password};
 
 /// The arguments of `company`.
@@ -41,7 +42,7 @@ pub struct Grant {
 
 pub(super) const COMPANY: Op = Op {
     name: "company",
-    needs_login: false,
+    deeds: &[Deed::Connect],
     kind: |_| OpKind::Unkeyed,
     help: "company|start|uri: the page of your company's login; company|login|uri|verifier|code: gets a pass, which counts as the \
            password; 'link' or 'redeem|token|name' in place of 'login' links an account first, and 'identify' only names it; \

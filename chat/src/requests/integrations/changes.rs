@@ -12,8 +12,8 @@ use std::fmt::{self, Write};
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::membership::room;
 use crate::core::outcome::Outcome;
-use crate::core::programs::managed_room;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, room_for};
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::grammar::numbers::INTEGRATION;
 use crate::grammar::{ErrCode, OkLine, Refusal, number};
@@ -85,7 +85,7 @@ impl NewIntegration {
         if PasswordFingerprint::of(password.as_ref()) != self.password_fingerprint {
             return Err(Refused(ErrCode::NotLoggedIn));
         }
-        let room = managed_room(storage, me.id, room)?.id;
+        let room = room_for(storage, me.id, Deed::ManageKeys, room)?.id;
         if storage.integrations(IntegrationFilter::Room(room))?.len() >= ROOM_KEYS_MAX {
             return Err(Refused(ErrCode::TooMany));
         }
@@ -198,7 +198,7 @@ impl Rule for Box<IntegrationChange> {
         match &self.action {
             IntegrationAction::Create(new) => new.check(storage, quota, me, &self.room).map(drop),
             IntegrationAction::Revoke(id) => {
-                find_key(storage, &managed_room(storage, me.id, &self.room)?, *id).map(drop)
+                find_key(storage, &room_for(storage, me.id, Deed::ManageKeys, &self.room)?, *id).map(drop)
             }
             IntegrationAction::RecordUse(id) => find_key(storage, &room(storage, &self.room)?, *id).map(drop),
             IntegrationAction::RecordReading(id, ..) => find_own_key(storage, me, &self.room, *id).map(drop),
@@ -214,7 +214,7 @@ impl Rule for Box<IntegrationChange> {
         match &self.action {
             IntegrationAction::Create(new) => return new.apply(storage, entry, me, &self.room),
             IntegrationAction::Revoke(id) => {
-                let key = find_key(storage, &managed_room(storage, me.id, &self.room)?, *id)?;
+                let key = find_key(storage, &room_for(storage, me.id, Deed::ManageKeys, &self.room)?, *id)?;
                 storage.remove_integration(key.id)?;
                 if let Some(name) = storage.name_of(key.program)? {
                     let line = format!("{} has revoked the {} key {id} of {name}.", me.name, key.purpose);

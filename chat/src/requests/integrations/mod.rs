@@ -2,7 +2,7 @@
 //!
 //! A key acts as a *program account*: an account that no password matches, and that is never a member of a room. So it cannot read, own a
 //! room or be paged, and no rule for members needs an exception for it. The few requests that it may make ask
-//! [`crate::core::programs::room_for`].
+//! [`crate::core::rights::room_for`].
 //!
 //! The account is created with the first key of its name, and outlasts its keys. Incidents belong to the account, so a new key of the
 //! same name continues where a revoked one stopped. Any room can use the name, so nothing that can be used up is counted for the account.
@@ -13,13 +13,14 @@ pub(crate) mod changes;
 use super::arguments::{BadArguments, id, pair, required};
 use super::change::Change;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::rights::Deed;
 use crate::grammar::split_field;
 use crate::types::{IntegrationId, KeyPurpose, Name};
 use changes::{IntegrationAction, IntegrationChange};
 
 pub(super) const INTEGRATION: Op = Op {
     name: "integration",
-    needs_login: true,
+    deeds: &[Deed::ManageKeys],
     kind: |args| match split_field(args) {
         None | Some((_, "" | "readings")) => OpKind::Read,
         Some(_) => OpKind::Keyed,

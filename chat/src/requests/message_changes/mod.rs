@@ -9,10 +9,10 @@ use std::fmt::{self, Write};
 use super::arguments::{BadArguments, id, id_and_text, pair};
 use super::change::Change;
 use super::{Op, OpKind, ReplyShape, Request};
-use crate::core::access::has_blocked;
 use crate::core::context::{ApplyContext, OrRefused, catch_refusal};
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, has_blocked};
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::core::visible::{VisibleMessage, visible_message};
 use crate::grammar::numbers::{EDIT as EDITS, REACT as REACTS, UNREACT as UNREACTS, UNSEND as UNSENDS};
@@ -23,7 +23,7 @@ use crate::types::{AccountId, MessageId, Name, Principal, Reaction, Text};
 
 pub(super) const EDIT: Op = Op {
     name: "edit",
-    needs_login: true,
+    deeds: &[Deed::Write],
     kind: |_| OpKind::Keyed,
     help: "edit|id|text: replaces the text of your message, for everybody; a mention that it adds alerts no one",
     examples: &["edit|7|corrected"],
@@ -33,7 +33,7 @@ pub(super) const EDIT: Op = Op {
 
 pub(super) const UNSEND: Op = Op {
     name: "unsend",
-    needs_login: true,
+    deeds: &[Deed::Write],
     kind: |_| OpKind::Keyed,
     help: "unsend|id: removes your message, also from the mailbox of its recipient",
     examples: &["unsend|7"],
@@ -43,7 +43,7 @@ pub(super) const UNSEND: Op = Op {
 
 pub(super) const REACT: Op = Op {
     name: "react",
-    needs_login: true,
+    deeds: &[Deed::Write],
     kind: |_| OpKind::Keyed,
     help: "react|id|reaction: reacts to the message with an emoji or a short word",
     examples: &["react|7|yes"],
@@ -53,7 +53,7 @@ pub(super) const REACT: Op = Op {
 
 pub(super) const UNREACT: Op = Op {
     name: "unreact",
-    needs_login: true,
+    deeds: &[Deed::Write],
     kind: |_| OpKind::Keyed,
     help: "unreact|id|reaction: takes the reaction back",
     examples: &["unreact|7|yes"],

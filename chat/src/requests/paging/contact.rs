@@ -1,6 +1,7 @@
 //! The request `contact`.
 
 use super::fields::fields;
+use crate::core::rights::Deed;
 use crate::pager::ContactRequest;
 use crate::requests::arguments::BadArguments;
 use crate::requests::{Op, OpKind, ReplyShape, Request};
@@ -9,7 +10,7 @@ use crate::types::pager::{ContactMethod, ServiceId};
 
 pub(crate) const CONTACT: Op = Op {
     name: "contact",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |args| if matches!(args, "" | "qr") || args.starts_with('#') { OpKind::Read } else { OpKind::Unkeyed },
     help: "contact[|#room]: your phones, or who has one; contact|ntfy or contact|pushover|key: adds one; contact|action|method: test, \
            confirm or remove; contact|#room|verdict: whether it can page; contact|qr: your ntfy topic as a QR code",

@@ -1,6 +1,7 @@
 //! Parses `acknowledge`, `escalate`, `resolve` and `incidents`.
 
 use super::fields::{fields, parse_room, parse_time};
+use crate::core::rights::Deed;
 use crate::grammar::field::given;
 use crate::grammar::{ErrCode, Refusal, split_field};
 use crate::limits::{INCIDENT_IDS_MAX, SNOOZE_MILLIS_MAX};
@@ -13,7 +14,7 @@ use crate::types::{MessageId, MessageIds, Name};
 
 pub(crate) const ACKNOWLEDGE: Op = Op {
     name: "acknowledge",
-    needs_login: true,
+    deeds: &[Deed::Answer],
     kind: |_| OpKind::Keyed,
     help: "acknowledge|id[,id...][|duration] or acknowledge|#room[|dedup]: stops the paging for a while; \
            with |flaps after the duration, also if the alert resolves and fires again",
@@ -44,7 +45,7 @@ pub(crate) const ACKNOWLEDGE: Op = Op {
 
 pub(crate) const ESCALATE: Op = Op {
     name: "escalate",
-    needs_login: true,
+    deeds: &[Deed::Answer],
     kind: |_| OpKind::Keyed,
     help: "escalate|id[|name]: pages the next account now, or else that member",
     examples: &["escalate|7", "escalate|7|bob"],
@@ -57,7 +58,7 @@ pub(crate) const ESCALATE: Op = Op {
 
 pub(crate) const RESOLVE: Op = Op {
     name: "resolve",
-    needs_login: true,
+    deeds: &[Deed::Answer],
     kind: |_| OpKind::Keyed,
     help: "resolve|id[,id...] or resolve|#room|dedup: ends the incidents",
     examples: &["resolve|7", "resolve|7,8", "resolve|#ops|db1"],
@@ -77,7 +78,7 @@ pub(crate) const RESOLVE: Op = Op {
 
 pub(crate) const INCIDENTS: Op = Op {
     name: "incidents",
-    needs_login: true,
+    deeds: &[Deed::Answer],
     kind: |_| OpKind::Read,
     help: "incidents[|#room]: the unresolved incidents; incidents|[#room or id]|details: with their last page; \
            incidents|#room|resolved|from|until: past ones; incidents|id|timeline: its events; incidents|id[,id...]|cards: their alerts",

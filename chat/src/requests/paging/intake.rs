@@ -1,6 +1,7 @@
 //! Parses `trigger` and `heartbeat`.
 
 use super::fields::parse_room;
+use crate::core::rights::Deed;
 use crate::grammar::field::given;
 use crate::grammar::split_field;
 use crate::pager::{AlertText, JobAction, PagingRequest};
@@ -11,7 +12,7 @@ use crate::types::{Name, Text};
 
 pub(crate) const TRIGGER: Op = Op {
     name: "trigger",
-    needs_login: true,
+    deeds: &[Deed::Page, Deed::Call],
     kind: |_| OpKind::Keyed,
     help: "trigger|#room|[name]|[dedup]|text: sends a message that pages who is on call, or the name, until a member acknowledges it",
     examples: &["trigger|#ops|||hello", "trigger|#ops|bob|db1|down"],
@@ -32,7 +33,7 @@ pub(crate) const TRIGGER: Op = Op {
 
 pub(crate) const HEARTBEAT: Op = Op {
     name: "heartbeat",
-    needs_login: true,
+    deeds: &[Deed::Page],
     kind: |args| match split_field(args) {
         None | Some((_, "")) => OpKind::Read,
         Some(_) => OpKind::Keyed,

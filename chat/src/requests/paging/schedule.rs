@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use super::fields::{fields, parse_period, parse_room, parse_time};
 use crate::core::callers::Callers;
+use crate::core::rights::Deed;
 use crate::grammar::control::Quoted;
 use crate::grammar::field::given;
 use crate::grammar::{ErrCode, Millis, Refusal, split_field};
@@ -49,7 +50,7 @@ pub enum ScheduleRequest {
 
 pub(crate) const ABSENCE: Op = Op {
     name: "absence",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount, Deed::Administer],
     kind: |args| match split_field(args).unwrap_or((args, "")) {
         ("preview" | "of", _) => OpKind::Read,
         ("for", rest) if rest.split('|').nth(1) == Some("preview") => OpKind::Read,
@@ -85,7 +86,7 @@ pub(crate) const ABSENCE: Op = Op {
 
 pub(crate) const SWAP: Op = Op {
     name: "swap",
-    needs_login: true,
+    deeds: &[Deed::Cover],
     kind: |_| OpKind::Keyed,
     help: "swap|#room|name|[from]|until|name|[from]|until: adds these two overrides, or neither",
     examples: &["swap|#ops|ann||1h|bob|2100-01-01|1h"],
@@ -104,7 +105,7 @@ pub(crate) const SWAP: Op = Op {
 
 pub(crate) const SCHEDULE: Op = Op {
     name: "schedule",
-    needs_login: true,
+    deeds: &[Deed::ReadSchedule],
     kind: |args| match args {
         "key" => OpKind::Unkeyed,
         "key|remove" => OpKind::Keyed,
@@ -161,7 +162,7 @@ pub(crate) const SETTINGS: [&str; 7] = ["rotation", "then", "escalate", "ack_tim
 
 pub(crate) const ONCALL: Op = Op {
     name: "oncall",
-    needs_login: true,
+    deeds: &[Deed::Call, Deed::ReadSchedule],
     kind: |_| OpKind::Read,
     help: "oncall|#room[|time]: who is on call; the owner sets that with set|#room|rotation|anna,bob|1w|2027-01-04T09:00[UTC]; \
            oncall: the rooms that anyone can page",
@@ -192,7 +193,7 @@ pub(crate) const ONCALL: Op = Op {
 
 pub(crate) const OVERRIDE: Op = Op {
     name: "override",
-    needs_login: true,
+    deeds: &[Deed::Cover],
     kind: |_| OpKind::Keyed,
     help: "override|#room|name|[from]|until: puts a member on call until a time, or for a duration; override|#room|name: undoes that",
     examples: &["override|#ops|bob||1h", "override|#ops|bob"],
@@ -214,7 +215,7 @@ pub(crate) const OVERRIDE: Op = Op {
 
 pub(crate) const SHIFTS: Op = Op {
     name: "shifts",
-    needs_login: true,
+    deeds: &[Deed::ReadCalendar],
     kind: |_| OpKind::Read,
     help: "shifts|#room[|count]: the coming shifts; shifts|#room|count|names[|shift|start]: previews a rotation in today's order",
     examples: &["shifts|#ops", "shifts|#ops|3|ann,bob"],
@@ -234,7 +235,7 @@ pub(crate) const SHIFTS: Op = Op {
 
 pub(crate) const MAINTENANCE: Op = Op {
     name: "maintenance",
-    needs_login: true,
+    deeds: &[Deed::Cover, Deed::HoldLong],
     kind: |_| OpKind::Keyed,
     help: "maintenance|#room|duration: holds the room's pages back for that long, and 0 ends that; \
            maintenance|#room|from|until: plans that for later, and 0 as the end cancels it",

@@ -1,7 +1,7 @@
 //! Lists the invitations and keys that an account knows, for the admin or the operator who suspends or closes it.
 
-use crate::core::access::{can_see, require_admin};
 use crate::core::context::{OrRefused, Refused};
+use crate::core::rights::{Deed, may, require_admin};
 use crate::grammar::code::tokens;
 use crate::grammar::{DataLine, ErrCode, Millis};
 use crate::requests::admin::leavers::{may_have_used, used_invitations};
@@ -72,7 +72,7 @@ pub(crate) fn list<S: Storage>(
         let mut rooms = Vec::new();
         for id in ids {
             if let Some(room) = storage.room(*id)?
-                && admin.map_or(Ok(true), |admin| can_see(storage, admin, &room))?
+                && admin.map_or(Ok(true), |admin| may(storage, admin, Deed::LookInto, &room))?
             {
                 rooms.push(room.name.to_string());
             }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 
 use bytes::BytesMut;
 
-use crate::core::access::has_blocked;
+use crate::core::rights::has_blocked;
 use crate::core::threads::KnownLinks;
 use crate::grammar::DataLine;
 use crate::limits::QUERY_PAGE_MESSAGES;

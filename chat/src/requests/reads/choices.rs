@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use crate::core::access::has_blocked;
 use crate::core::context::OrRefused;
-use crate::core::membership::room_and_membership;
+use crate::core::rights::{Deed, has_blocked, room_for};
 use crate::requests::choices::{LevelSummary, default_of, level_in};
 use crate::storage::{MessageRecord, Storage};
 use crate::types::{AccountId, Choice, IdRange, Level, MessageId, Name, Principal, RoomMember};
@@ -74,7 +73,7 @@ pub(crate) fn levels<S: Storage>(storage: &S, me: &Principal) -> Result<Vec<Leve
 
 /// Returns the notification level of a member of a room, and the room's default. Refuses an account that is not a member.
 pub(crate) fn room_levels<S: Storage>(storage: &S, account: AccountId, name: &Name) -> OrRefused<(Level, Level), S> {
-    let id = room_and_membership(storage, account, name)?.0.id;
+    let id = room_for(storage, account, Deed::Read, name)?.id;
     Ok((level_in(storage, account, name, id)?, default_of(storage, name, id)?))
 }
 

@@ -6,7 +6,7 @@ use super::batch::{MessageBatch, RenderedMessage};
 use super::by_time::Timeline;
 use super::metadata;
 use crate::core::context::OrRefused;
-use crate::core::membership::room_and_membership;
+use crate::core::rights::{Deed, room_for};
 use crate::core::visible::Reach;
 use crate::features::Feature;
 use crate::grammar::data_line::past_lines;
@@ -43,7 +43,7 @@ pub(crate) fn history<S: Storage>(
     bytes_max: usize,
 ) -> OrRefused<Option<HistoryLines>, S> {
     let (mailbox, with) = match with {
-        Some(room) if room.is_room() => (room_and_membership(storage, account, room)?.0.id, None),
+        Some(room) if room.is_room() => (room_for(storage, account, Deed::Read, room)?.id, None),
         with => (account, with),
     };
     let by_id = |page| storage.history(mailbox, with, page, limit).map(|ids| (page, ids));

@@ -1,7 +1,7 @@
 //! The queries about integration keys.
 
 use crate::core::context::{OrRefused, Refused};
-use crate::core::programs::managed_room;
+use crate::core::rights::{Deed, room_for};
 use crate::grammar::ErrCode;
 use crate::requests::admin::leavers::is_stopped;
 use crate::storage::{IntegrationFilter, Storage};
@@ -24,7 +24,9 @@ pub struct NamedIntegration {
 
 pub(crate) fn list<S: Storage>(storage: &S, account: AccountId, room: &Name) -> OrRefused<Vec<NamedIntegration>, S> {
     let mut found = Vec::new();
-    for integration in storage.integrations(IntegrationFilter::Room(managed_room(storage, account, room)?.id))? {
+    for integration in
+        storage.integrations(IntegrationFilter::Room(room_for(storage, account, Deed::ManageKeys, room)?.id))?
+    {
         let readings = storage.key_readings(integration.id)?;
         found.extend(named(storage, integration, readings)?);
     }

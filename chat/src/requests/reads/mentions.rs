@@ -1,9 +1,9 @@
 //! The queries about the names in a text: which of them mean a person on call, how many people they reach, and which reach no one.
 
 use crate::core::context::OrRefused;
-use crate::core::membership::room_and_membership;
 use crate::core::mentions::{Meaning, MemberSearch, mentions_teams, resolve, resolve_team};
 use crate::core::message_extras::MessageExtras;
+use crate::core::rights::{Deed, room_for};
 use crate::core::visible::{VisibleMessage, visible_message};
 use crate::limits::ON_CALL_MENTIONS_MAX;
 use crate::storage::Storage;
@@ -69,7 +69,7 @@ pub(crate) fn reach<S: Storage>(
     room: &Name,
     mentions: &Mentions,
 ) -> OrRefused<Vec<(Name, u64)>, S> {
-    let room = room_and_membership(storage, writer.id, room)?.0.id;
+    let room = room_for(storage, writer.id, Deed::Read, room)?.id;
     let extras = MessageExtras { mentions: mentions.clone(), ..MessageExtras::default() };
     let mut rooms = extras.addressees(storage, writer, room)?.rooms;
     rooms.retain(|(_, people)| *people > 0);

@@ -2,15 +2,13 @@
 //!
 //! The state has no clock. So these answers carry the stored times, and the caller decides what is paused or expired now.
 
-use crate::core::access::{can_see, require_admin};
 use crate::core::context::{OrRefused, Refused};
-use crate::core::membership::room_and_membership;
+use crate::core::rights::{Deed, may, members_set_topic, require_admin, room_for};
 use crate::grammar::{ErrCode, Millis};
 use crate::requests::admin::is_newcomer;
 use crate::requests::company::label::CompanyLabel;
 use crate::requests::company::links::{is_linked, label_of};
 use crate::requests::pictures::{picture_hash, picture_parts};
-use crate::requests::rooms::members_set_topic;
 use crate::storage::{Account, ActivityRecord, OPERATOR, Storage};
 use crate::types::searchable::searchable;
 use crate::types::{
@@ -137,7 +135,7 @@ pub(crate) fn resets<S: Storage>(storage: &S, account: AccountId) -> Result<Vec<
 }
 
 pub(crate) fn pins<S: Storage>(storage: &S, account: AccountId, room: &Name) -> OrRefused<Pins, S> {
-    let room = room_and_membership(storage, account, room)?.0.id;
+    let room = room_for(storage, account, Deed::Read, room)?.id;
     Ok(Pins { room, ids: storage.pins(room)?, members_set_topic: members_set_topic(storage, room)? })
 }
 
@@ -215,7 +213,7 @@ fn named_link<S: Storage>(storage: &S, viewer: AccountId, link: Link) -> Result<
         LinkPurpose::Invitation(rooms) => {
             for id in rooms {
                 if let Some(room) = storage.room(*id)?
-                    && can_see(storage, viewer, &room)?
+                    && may(storage, viewer, Deed::LookInto, &room)?
                 {
                     targets.push(room.name);
                 }

@@ -2,7 +2,7 @@
 
 use crate::core::archive::is_archived;
 use crate::core::context::OrRefused;
-use crate::core::membership::public_or_joined_room;
+use crate::core::rights::{Deed, may, room_for};
 use crate::requests::rooms::MemberSummary;
 use crate::storage::Storage;
 use crate::types::{AccountId, Name, Room, RoomMember};
@@ -23,7 +23,7 @@ pub(crate) fn rooms<S: Storage>(
     let next = if seen.len() < limit { None } else { seen.last().map(|room| room.name.clone()) };
     let mut shown = Vec::new();
     for room in seen {
-        if room.open || storage.member(room.id, account)?.is_some() {
+        if may(storage, account, Deed::LookInto, &room)? {
             shown.push(room);
         }
     }
@@ -55,7 +55,7 @@ pub(crate) fn members<S: Storage>(
     after: Option<&Name>,
     limit: usize,
 ) -> OrRefused<(Vec<MemberSummary>, u64), S> {
-    let room = public_or_joined_room(storage, account, name)?;
+    let room = room_for(storage, account, Deed::LookInto, name)?;
     let owner = match room.owner {
         Some(owner) => storage.member(room.id, owner)?,
         None => None,

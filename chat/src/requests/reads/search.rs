@@ -5,7 +5,7 @@
 //! state itself.
 
 use crate::core::context::OrRefused;
-use crate::core::membership::public_or_joined_room;
+use crate::core::rights::{Deed, room_for};
 use crate::requests::find::{SEARCH_RESULTS_MAX, SearchQuery, SearchScope};
 use crate::storage::{HistoryPage, HistoryPosition, Storage};
 use crate::types::{AccountId, MessageId, Name, Principal};
@@ -25,7 +25,7 @@ const MESSAGE_BYTES: usize = 64;
 pub(crate) fn scope<S: Storage>(storage: &S, me: &Principal, wanted: &SearchQuery) -> OrRefused<SearchScope, S> {
     let mut mailboxes = vec![me.id];
     match &wanted.chat {
-        Some(room) if room.is_room() => mailboxes = vec![public_or_joined_room(storage, me.id, room)?.id],
+        Some(room) if room.is_room() => mailboxes = vec![room_for(storage, me.id, Deed::LookInto, room)?.id],
         Some(_) => {}
         None => mailboxes.extend(storage.rooms_of(me.id, usize::MAX)?.into_iter().map(|(room, _)| room)),
     }

@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::imports::QuietMessages;
 use crate::core::context::{OrRefused, catch_refusal};
-use crate::core::membership::{public_or_joined_room, room_and_membership};
+use crate::core::membership::room_and_membership;
+use crate::core::rights::{Deed, room_for};
 use crate::limits::UNREAD_MAX;
 use crate::storage::{HistoryPage, Storage, UnreadKind, UnreadTally};
 use crate::types::{AccountId, MessageId, Name};
@@ -26,7 +27,7 @@ pub(crate) fn top_level<S: Storage>(
     page: HistoryPage,
     limit: usize,
 ) -> OrRefused<(AccountId, Vec<MessageId>, Option<MessageId>), S> {
-    let room = public_or_joined_room(storage, account, name)?;
+    let room = room_for(storage, account, Deed::LookInto, name)?;
     let stored = storage.history(room.id, None, page, SCAN_MAX + 1)?;
     let mut candidates = stored.clone();
     if let HistoryPage::Before(_) = page {

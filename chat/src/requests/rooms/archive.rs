@@ -4,14 +4,12 @@
 
 use std::fmt::{self, Write};
 
-use crate::core::access::require_admin;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
-use crate::core::membership::room;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, room_for_admin};
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::grammar::{ErrCode, OkLine, Refusal, numbers};
-use crate::requests::admin::visible_room;
 use crate::requests::arguments::required;
 use crate::requests::change::Change;
 use crate::requests::{Op, OpKind, ReplyShape, Request};
@@ -20,7 +18,7 @@ use crate::types::{AccountId, KeyPurpose, Name, Principal, Room};
 
 pub(crate) const ARCHIVE: Op = Op {
     name: "archive",
-    needs_login: true,
+    deeds: &[Deed::Archive],
     kind: |args| if is_listing(args) { OpKind::Read } else { OpKind::Keyed },
     help: "archive|#room: it takes no new messages; only for its owner or an admin; archive or archive|>after: the archived rooms",
     examples: &["archive", "archive|#ops"],
@@ -35,7 +33,7 @@ pub(crate) const ARCHIVE: Op = Op {
 
 pub(crate) const UNARCHIVE: Op = Op {
     name: "unarchive",
-    needs_login: true,
+    deeds: &[Deed::Archive],
     kind: |_| OpKind::Keyed,
     help: "unarchive|#room: reopens an archived room",
     examples: &["unarchive|#ops"],
@@ -67,11 +65,7 @@ pub struct ArchiveRequest {
 
 impl ArchiveRequest {
     fn plan<S: Storage>(&self, storage: &S, me: &Principal) -> OrRefused<Room, S> {
-        let room = room(storage, &self.room)?;
-        if room.owner != Some(me.id) {
-            require_admin(storage, me.id)?;
-            visible_room(storage, me.id, &self.room)?;
-        }
+        let room = room_for_admin(storage, me.id, Deed::Archive, &self.room)?;
         if self.archives && is_paging(storage, room.id)? { Err(Refused(ErrCode::BadRequest)) } else { Ok(room) }
     }
 }

@@ -6,7 +6,7 @@ use crate::core::effect::Effect;
 use crate::core::followers::erase_with_records;
 use crate::core::message_extras::MessageExtras;
 use crate::core::outcome::Outcome;
-use crate::core::programs::{POSTING, room_for};
+use crate::core::rights::{Deed, room_for};
 use crate::core::versions;
 use crate::grammar::ErrCode;
 use crate::limits::EVENT_IDS_MAX;
@@ -17,7 +17,7 @@ use crate::types::{AccountId, EventKind, MessageId, Name, Principal, Room, Text}
 /// Returns the room with this name, if it takes a message from the account.
 #[inline]
 pub(crate) fn room_for_message<S: Storage>(storage: &S, account: AccountId, name: &Name) -> OrRefused<Room, S> {
-    let room = room_for(storage, account, name, POSTING)?;
+    let room = room_for(storage, account, Deed::Write, name)?;
     if is_archived(storage, room.id)? { Err(Refused(ErrCode::Forbidden)) } else { Ok(room) }
 }
 

@@ -3,13 +3,12 @@
 use super::arguments::{BadArguments, no_args, page, required};
 use super::change::Change;
 use super::{Op, OpKind, ReplyShape, Request};
-use crate::features::Feature;
+use crate::core::rights::Deed;
 use crate::grammar::field::given;
 use crate::grammar::{DataLine, ErrCode, Refusal, split_field};
 use crate::limits::TOPIC_BYTES_MAX;
-use crate::storage::Storage;
 use crate::types::room::{parse_access, parse_topic_by, parse_yes_or_no};
-use crate::types::{AccountId, Choice, Level, Name, Room, RoomChange, Text};
+use crate::types::{Level, Name, Room, RoomChange, Text};
 use changes::RoomRequest;
 
 pub(crate) mod abandoned;
@@ -22,7 +21,7 @@ pub(super) mod plan;
 
 pub(super) const JOIN: Op = Op {
     name: "join",
-    needs_login: true,
+    deeds: &[Deed::Join, Deed::AddMember],
     kind: |_| OpKind::Keyed,
     help: "join|#room or join|#room|name: enters the room, or adds the account to it; creates the room if there is none",
     examples: &["join|#ops", "join|#ops|bob"],
@@ -32,7 +31,7 @@ pub(super) const JOIN: Op = Op {
 
 pub(super) const LEAVE: Op = Op {
     name: "leave",
-    needs_login: true,
+    deeds: &[Deed::Read, Deed::RemoveMember],
     kind: |_| OpKind::Keyed,
     help: "leave|#room or leave|#room|name: leaves the room; its owner can remove another account",
     examples: &["leave|#ops", "leave|#ops|bob"],
@@ -42,7 +41,7 @@ pub(super) const LEAVE: Op = Op {
 
 pub(super) const ROOMS: Op = Op {
     name: "rooms",
-    needs_login: true,
+    deeds: &[Deed::LookInto],
     kind: |_| OpKind::Read,
     help: "rooms|regex or rooms|>after|regex: the rooms whose names match, sorted (empty: all)",
     examples: &["rooms"],
@@ -52,7 +51,7 @@ pub(super) const ROOMS: Op = Op {
 
 pub(super) const MEMBERS: Op = Op {
     name: "members",
-    needs_login: true,
+    deeds: &[Deed::LookInto],
     kind: |_| OpKind::Read,
     help: "members|#room or members|#room|>after: the members of the room, the owner first, then by name",
     examples: &["members|#ops"],
@@ -71,7 +70,7 @@ pub(super) const MEMBERS: Op = Op {
 
 pub(super) const GROUPS: Op = Op {
     name: "groups",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Read,
     help: "groups: your group chats, which are private rooms that are named after their people",
     examples: &["groups"],
@@ -81,7 +80,7 @@ pub(super) const GROUPS: Op = Op {
 
 pub(super) const END: Op = Op {
     name: "end",
-    needs_login: true,
+    deeds: &[Deed::GiveUp],
     kind: |_| OpKind::Keyed,
     // Not a form of `delete`: `delete|$room` with an empty variable would delete the account.
     help: "end|#room: deletes the room and its messages; only for its owner",
@@ -160,10 +159,4 @@ impl MemberSummary {
     pub fn line(&self) -> DataLine<'_> {
         DataLine::Member { name: self.name.as_str(), owner: self.owner, online: self.online }
     }
-}
-
-/// Returns whether the owner of the room lets all its members set the topic.
-pub(crate) fn members_set_topic<S: Storage>(storage: &S, room: AccountId) -> Result<bool, S::Error> {
-    Ok(storage.has_feature(Feature::MembersSetTopic)
-        && storage.choices_about(room, room)?.contains(&Choice::MembersSetTopic))
 }

@@ -2,12 +2,10 @@
 //!
 //! The order of checks is that of the protocol: the room, the membership, the permission, the other account.
 
-use super::members_set_topic;
-use crate::core::access;
 use crate::core::context::{OrRefused, Refused, catch_refusal};
 use crate::core::membership::{room, room_and_membership};
-use crate::core::programs::refuse_program;
 use crate::core::quota::Quota;
+use crate::core::rights::{Deed, has_blocked, may, refuse_program, require};
 use crate::features::Feature;
 use crate::grammar::ErrCode;
 use crate::limits::ADDED_ROOMS_MAX;
@@ -50,11 +48,11 @@ pub(super) fn plan<S: Storage>(
         return join(storage, quota, me, name);
     }
     let (room, mine) = room_and_membership(storage, me.id, name)?;
-    let owns = room.owner == Some(me.id);
+    require(storage, me.id, deed_of(change, me), &room)?;
     Ok(match change {
         RoomChange::Join(Some(name)) => add(storage, quota, room, me, name, false)?,
         RoomChange::Readd(name) => {
-            let may_readd = owns && !room.open;
+            let may_readd = !room.open && may(storage, me.id, Deed::RemoveMember, &room)?;
             add(storage, quota, room, me, name, may_readd)?
         }
         RoomChange::Inherit(inherits) => Plan::Inherit(room, *inherits),
@@ -66,13 +64,9 @@ pub(super) fn plan<S: Storage>(
             Plan::Leave(room, mine)
         }
         RoomChange::Topic(topic) => {
-            if !owns && !members_set_topic(storage, room.id)? {
-                return Err(Refused(ErrCode::Forbidden));
-            }
             let value = topic.as_ref().map_or("", Text::as_str).to_owned();
             Plan::Set(Room { topic: topic.clone(), ..room }, EventKind::Topic, value)
         }
-        _ if !owns => return Err(Refused(ErrCode::Forbidden)),
         RoomChange::Join(None) | RoomChange::Leave(None) => unreachable!("handled above"),
         RoomChange::Leave(Some(name)) => other_member(storage, &room, name).map(|member| Plan::Leave(room, member))?,
         RoomChange::MembersSetTopic(members_may) => Plan::MembersSetTopic(room, *members_may),
@@ -87,6 +81,18 @@ pub(super) fn plan<S: Storage>(
     })
 }
 
+fn deed_of(change: &RoomChange, me: &Principal) -> Deed {
+    match change {
+        RoomChange::Join(None) => Deed::Join,
+        RoomChange::Join(Some(_)) | RoomChange::Readd(_) => Deed::AddMember,
+        RoomChange::Leave(Some(name)) if *name != me.name => Deed::RemoveMember,
+        RoomChange::Leave(_) | RoomChange::Inherit(_) => Deed::Read,
+        RoomChange::Topic(_) => Deed::SetTopic,
+        RoomChange::MembersSetTopic(_) | RoomChange::Open(_) | RoomChange::Notify(_) => Deed::ChangeRoom,
+        RoomChange::Owner(_) | RoomChange::Offer | RoomChange::End => Deed::GiveUp,
+    }
+}
+
 fn join<S: Storage>(storage: &S, quota: &Quota, me: &Principal, name: &Name) -> OrRefused<Plan, S> {
     let Ok(room) = catch_refusal(room(storage, name))? else {
         name.check_reserved_characters().map_err(|_| Refused(ErrCode::BadName))?;
@@ -98,7 +104,7 @@ fn join<S: Storage>(storage: &S, quota: &Quota, me: &Principal, name: &Name) -> 
     if storage.member(room.id, me.id)?.is_some() {
         return Ok(Plan::Stay(room));
     }
-    if !room.open {
+    if !may(storage, me.id, Deed::Join, &room)? {
         return Err(Refused(ErrCode::Forbidden));
     }
     enter(storage, quota, room, me.clone(), None)
@@ -119,12 +125,14 @@ fn add<S: Storage>(
         return Ok(Plan::Stay(room));
     }
     refuse_program(storage, name)?;
-    if access::has_blocked(storage, id, by.id)? {
+    if has_blocked(storage, id, by.id)? {
         return Err(Refused(ErrCode::Forbidden));
     }
     if storage.has_feature(Feature::RoomOrigins) && !may_readd {
         let departure = |added_by| Departure { room: room.id, account: id, added_by };
-        let was_removed = !room.open && room.owner != Some(by.id) && storage.has_departure(&departure(None))?;
+        let was_removed = !room.open
+            && !may(storage, by.id, Deed::RemoveMember, &room)?
+            && storage.has_departure(&departure(None))?;
         if was_removed || storage.has_departure(&departure(Some(by.id)))? {
             return Err(Refused(ErrCode::Forbidden));
         }

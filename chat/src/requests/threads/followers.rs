@@ -9,13 +9,13 @@
 
 use std::fmt::{self, Write};
 
-use crate::core::access::has_blocked;
 use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
 use crate::core::followers::{involved, record_of};
 use crate::core::message_extras::{Addressees, MessageExtras};
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::has_blocked;
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::core::threads::{find_mailbox, find_root};
 use crate::core::visible::Reach;

@@ -5,6 +5,7 @@ pub(crate) mod followers;
 use super::arguments::{id, id_and_text, id_list, page_by_id, required, strip_option};
 use super::change::Change;
 use super::{Op, OpKind, ReplyShape, Request};
+use crate::core::rights::Deed;
 use crate::grammar::split_field;
 use crate::limits::{HISTORY_MESSAGES_MAX, THREAD_IDS_MAX, THREAD_PAGE_MAX};
 use crate::types::Name;
@@ -12,7 +13,7 @@ use followers::FollowRequest;
 
 pub(super) const THREAD: Op = Op {
     name: "thread",
-    needs_login: true,
+    deeds: &[Deed::LookInto],
     kind: |_| OpKind::Read,
     help: "thread|id or thread|id|before|n or thread|id|>after|n: the thread that contains this message, in pages like \
            history; n is at most 200",
@@ -28,7 +29,7 @@ pub(super) const THREAD: Op = Op {
 
 pub(super) const THREADS: Op = Op {
     name: "threads",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Read,
     help: "threads|id,id: the number of replies in the threads of up to 100 messages; threads|id,id|details: also who has \
            replied, and whether you follow them",
@@ -42,7 +43,7 @@ pub(super) const THREADS: Op = Op {
 
 pub(super) const FOLLOW: Op = Op {
     name: "follow",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Keyed,
     help: "follow|id: notifies you of the replies in the thread of this message",
     examples: &["follow|7"],
@@ -52,7 +53,7 @@ pub(super) const FOLLOW: Op = Op {
 
 pub(super) const UNFOLLOW: Op = Op {
     name: "unfollow",
-    needs_login: true,
+    deeds: &[Deed::Read],
     kind: |_| OpKind::Keyed,
     help: "unfollow|id: stops following the thread of this message, until you reply in it or are named in it",
     examples: &["unfollow|7"],
@@ -62,7 +63,7 @@ pub(super) const UNFOLLOW: Op = Op {
 
 pub(super) const TOPLEVEL: Op = Op {
     name: "toplevel",
-    needs_login: true,
+    deeds: &[Deed::LookInto],
     kind: |_| OpKind::Read,
     help: "toplevel|#room or toplevel|#room|before|n or toplevel|#room|>after|n: the history of the room without the replies that \
            stay in their threads",
@@ -77,7 +78,7 @@ pub(super) const TOPLEVEL: Op = Op {
 
 pub(super) const BROADCAST: Op = Op {
     name: "broadcast",
-    needs_login: true,
+    deeds: &[Deed::Write],
     kind: |_| OpKind::Keyed,
     help: "broadcast|id|text: a reply that is shown both in its thread and in the room",
     examples: &["broadcast|7|hello"],

@@ -12,6 +12,7 @@ use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::Deed;
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::grammar::{ErrCode, OkLine, Refusal, number, numbers, split_field};
 use crate::limits::DISPLAY_NAME_BYTES_MAX;
@@ -23,7 +24,7 @@ use crate::types::{DisplayName, MessageId, Name, Principal, TicketDetails, Ticke
 
 pub(in crate::requests) const DEVICE: Op = Op {
     name: "device",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Unkeyed },
     help: "device: your logins and phones; device|remove|id[|anyway]: signs one out; device|label|text or device|suggest|text: names \
            this one",

@@ -14,6 +14,7 @@ use crate::core::context::{ApplyContext, OrRefused, Refused};
 use crate::core::effect::Effect;
 use crate::core::outcome::Outcome;
 use crate::core::quota::Quota;
+use crate::core::rights::Deed;
 use crate::core::rule::{ChangeKind, Cost, Rule};
 use crate::grammar::numbers::PUSH as PUSHES;
 use crate::grammar::{ErrCode, OkLine, Refusal, split_field};
@@ -29,7 +30,7 @@ const TEST: &str = "test";
 
 pub(in crate::requests) const PUSH: Op = Op {
     name: "push",
-    needs_login: true,
+    deeds: &[Deed::ManageOwnAccount],
     kind: |_| OpKind::Unkeyed,
     help: "push or push|p256dh|auth|endpoint or push|end or push|test: the cluster's key for Web Push; or subscribes this login, which \
            needs a ticket; or unsubscribes it; or sends it a test notification",
