@@ -244,11 +244,13 @@ impl Alone {
             return (request.fate == Fate::Kept).then_some("alone_logged_alerts");
         }
         ensure!(Kept, !incidents.into_iter().flatten().any(|id| is_open(*id)), "{request:?} has resolved nothing");
-        // An incident that stays open is listed in the pages for others, and the end of a hold restarts it.
+        // An incident that stays open is listed in the pages for others, and the end of a hold or another host's kept page restarts its timer.
         let stays_open =
             request.fate == Fate::Kept && plan.monitors[request.alert].recoveries() == Recoveries::Revocable;
+        let may_restart = plan.held_until(ALERT_ROOM) > 0
+            || self.rings_of(request.alert).any(|ring| ring.is_alone && ring.sender.0 != request.holder.0);
         let knows = |ring: &Ring| {
-            if stays_open && (ring.alerts.len() > 1 || plan.held_until(ALERT_ROOM) > 0) {
+            if stays_open && (ring.alerts.len() > 1 || may_restart) {
                 return false;
             }
             let is_holder = ring.sender.0 == request.holder.0 && request.fate == Fate::Kept;
@@ -316,7 +318,9 @@ impl Alone {
                 || tapped.is_alone && tapped.is_ntfy && ring.is_alone && has_kept(ring.sender)
                 || survives && ring.at > back
         };
-        let late = self.rings_of(alert).filter(|ring| ring.at > read_by).find(knows);
+        // While the disks take no tap, a leader's first page for another alert still lists this one.
+        let is_listed = |ring: &Ring| !ring.is_alone && ring.alerts.len() > 1 && plan.outage.contains(&ring.at);
+        let late = self.rings_of(alert).filter(|ring| ring.at > read_by && !is_listed(ring)).find(knows);
         ensure!(ExtraPages, late.is_none(), "{late:?} follows the tap on {tapped:?}");
         let case = if tapped.is_ntfy { "alone_checked_ntfy_taps" } else { "alone_checked_pushover_taps" };
         tapped.is_alone.then_some(case)

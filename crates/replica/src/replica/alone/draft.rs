@@ -95,6 +95,11 @@ impl Draft {
         self.expected.values_mut().for_each(|announced| *announced = now);
     }
 
+    /// Returns whether kept entries are on their way into the log.
+    pub fn expects_entries(&self, now: Instant) -> bool {
+        !self.is_open() && self.expected.values().any(|announced| now < *announced + EXPECTED_MAX)
+    }
+
     /// Returns whether a replica that has led `since` that time must still wait for kept pages and taps.
     pub fn holds_up_leader(&self, since: Instant, now: Instant) -> bool {
         let is_announced = self.expected.values().any(|announced| now < since.max(*announced) + EXPECTED_MAX);

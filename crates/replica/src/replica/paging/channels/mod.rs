@@ -192,6 +192,13 @@ impl Channels {
             (PhoneTag::Write(entry), TaskReply::Refused) if self.unwritten.len() < UNWRITTEN_MAX => {
                 self.unwritten.push(entry)
             }
+            // The tap has overtaken the kept alerts that its page was for.
+            (
+                PhoneTag::Write(PhoneEntry::Acknowledged(page)),
+                TaskReply::Outcome(Outcome::Tapped { acknowledged: 0, paging: 0 }),
+            ) if page.names_alerts() && cx.draft.expects_entries(cx.now.at) && self.unwritten.len() < UNWRITTEN_MAX => {
+                self.unwritten.push(PhoneEntry::Acknowledged(page))
+            }
             // The ntfy app shows only that it has published the token.
             (PhoneTag::Write(PhoneEntry::Acknowledged(page)), TaskReply::Outcome(outcome))
                 if page.method == ContactMethod::Ntfy =>
