@@ -121,6 +121,9 @@ impl SessionCore {
             SessionUpdate::TicketRevoked(account) => self.logged_out(account, TICKET_REVOKED),
             SessionUpdate::PasswordRetired(account) => self.fall_back_to_ticket(account),
             SessionUpdate::Note(code, text) => self.note(code, text),
+            // Such a session exists for the time in which the disk takes nothing.
+            SessionUpdate::Drain(ByeCode::DiskFull) | SessionUpdate::DiskIsSlow
+                if self.config.keeps_alerts.is_some() => {}
             SessionUpdate::Drain(why) => self.drain(why, bye_text(why)),
             SessionUpdate::DiskIsSlow => {
                 self.drain(ByeCode::Draining, "this replica's disk is slow; try another replica")
