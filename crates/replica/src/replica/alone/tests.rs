@@ -111,7 +111,9 @@ impl Survivor {
     /// Returns the scope of the pager's first query to a draft that may page, in that time.
     fn scope_within(&mut self, seconds: u64) -> Option<DraftScope> {
         self.wait(seconds).into_iter().find_map(|action| match action {
-            Action::State(StateJob::Draft(DraftJob::Query(.., scope))) if scope != DraftScope::default() => Some(scope),
+            Action::State(StateJob::Draft(DraftJob::Query(.., scope))) if scope.pages_open || scope.pages_kept => {
+                Some(scope)
+            }
             _ => None,
         })
     }
