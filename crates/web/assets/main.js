@@ -1,88 +1,114 @@
 // @ts-check
-// The entry point: joins the conversation (shell/talk.js), the connection (connection/socket.js) and the shell (shell/app.js).
+// The entry point: joins the client (shell/client.js), its connection (connection/socket.js) and the page (shell/app.js).
 
 import { createExchange } from './connection/exchange.js';
+import { createKey } from './connection/keys.js';
 import { Link } from './connection/link.js';
-import { watchRelease } from './shell/release.js';
+import { Site } from './connection/site.js';
 import { Connection } from './connection/socket.js';
 import { forgetHome, goHome, rememberHome } from './features/login/home.js';
-import { followSignInLinks } from './features/login/sign-in-link.js';
-import { followStoredLogin } from './features/login/tabs.js';
-import { canNotify, findWorker, startWorker, storeLogin, subscribe, unsubscribe } from './features/notifications/browser-push.js';
-import { Keep } from './store/keep.js';
-import { Talk } from './shell/talk.js';
+import { findWorker, startWorker } from './features/notifications/browser-push.js';
 import { setUpApp } from './shell/app.js';
+import { Client } from './shell/client.js';
+import { watchRelease } from './shell/release.js';
+import { Keep } from './store/keep.js';
+
+/** The pause between two draws, in which the first is painted and a run of replies is read. */
+const DRAW_PAUSE = 20;
 
 /** @param {'localStorage' | 'sessionStorage'} name */
-const storage = (name) => {
+function openStorage(name) {
   try {
     return new Keep(window[name] ?? {});
   } catch {
     return new Keep({});
   }
-};
-const keep = storage('localStorage');
-const tab = storage('sessionStorage');
+}
+
+const keep = openStorage('localStorage');
+const tab = openStorage('sessionStorage');
 const link = new Link(location.origin, Math.random);
 link.learn(keep.get('doors', []));
+const site = new Site(createExchange(link), learnDoors, changed);
 
-const exchange = createExchange(link);
-/** The pause between two draws, in which the first is painted and a run of replies is read. */
-const DRAW_PAUSE = 20;
 let isQueued = false;
 /** When the last draw ended. It is `Infinity` during one. */
 let drawnAt = -Infinity;
-const talk = new Talk(keep, tab, {
-  write: (line) => connection.write(line),
+
+/** @type {Client} */
+const client = new Client({
+  keep,
+  tab,
+  link,
+  site,
+  createKey,
   changed,
+  showNotice: (text) => app.showNotice(text),
+  write: (line) => connection.write(line),
   leave: () => connection.leave(),
   moveOn() {
     const isLeaving = link.leaveCutOff();
     if (isLeaving) connection.leave();
     return isLeaving;
   },
-  exchange: (requests) => exchange(requests).finally(changed),
-  key: () => Array.from(crypto.getRandomValues(new Uint8Array(12)), (byte) => byte.toString(36).padStart(2, '0')).join(''),
-  tell: (line) => app.tell(line),
-  pusher: { isWanted: () => canNotify(keep), subscribe, unsubscribe, storeLogin },
-  learned(doors) {
-    link.learn(doors);
-    keep.set('doors', link.doors);
-    app.learnAddresses();
-    findWorker().then((worker) => talk.me && rememberHome(link.doors, Boolean(worker?.active)));
-  },
-  served() {
+  onServed() {
     link.served();
-    startWorker().then(() => talk.me && rememberHome(link.doors, true), () => {});
+    startWorker().then(
+      () => client.signedIn && rememberHome(link.doors, true),
+      () => {},
+    );
     checkRelease();
   },
-  ended(why) {
+  onEnded(why) {
     connection.leave();
     forgetHome();
-    app.ended(why);
+    app.onEnded(why);
   },
 });
-const connection = new Connection(talk, link, changed, () => app.tick());
-followSignInLinks(talk, connection);
-const app = setUpApp(talk, connection, changed);
-const checkRelease = watchRelease(talk, app);
+
+/** @type {Connection} */
+const connection = new Connection(link, {
+  changed,
+  getSession: () => client.session,
+  isWanted: () => client.isWaiting,
+  hasAccount: () => Boolean(client.login.account),
+  hasSlowRequest: () => Boolean(client.signedIn?.features.some('hasSlowRequest')),
+  onConnected: (now) => client.onConnected(now),
+  onDisconnected: () => client.onDisconnected(),
+  onWoken: () => client.session.isLoggedIn && client.signedIn?.store.marks.resume(),
+  tick(now) {
+    const idle = client.tick(now);
+    app.tick();
+    return idle;
+  },
+});
+
+const app = setUpApp({ client, connection, keep, tab, site, changed });
+const checkRelease = watchRelease(() => Boolean(client.signedIn), changed);
+
+/** @param {string[]} doors */
+function learnDoors(doors) {
+  link.learn(doors);
+  keep.set('doors', link.doors);
+  app.learnAddresses();
+  findWorker().then((worker) => client.signedIn && rememberHome(link.doors, Boolean(worker?.active)));
+}
 
 function changed() {
   if (isQueued) return;
   isQueued = true;
-  setTimeout(draw, performance.now() - drawnAt < DRAW_PAUSE ? DRAW_PAUSE : 0);
+  setTimeout(render, performance.now() - drawnAt < DRAW_PAUSE ? DRAW_PAUSE : 0);
 }
 
-function draw() {
+function render() {
   [isQueued, drawnAt] = [false, Infinity];
-  app.draw();
+  app.render();
   drawnAt = performance.now();
   connection.step();
 }
 
 if (!keep.get('ticket')) goHome();
-followStoredLogin(talk, connection, changed);
-addEventListener('storage', ({ key }) => key?.startsWith('plainsong.outbox ') && talk.onOutboxStored(performance.now()));
+app.start();
 // The socket opens while the stored copy is being drawn.
 connection.step();
-draw();
+render();

@@ -7,6 +7,8 @@ import { test } from 'node:test';
 import { Client } from '../../push/client.mjs';
 import { PASSWORD, box, button, open, sign, startReplicas, until, url, visit } from '../support/real.mjs';
 
+/** @import { Texts } from '../../../crates/web/assets/connection/wire.js' */
+
 const cluster = await startReplicas();
 
 /** @param {import('node:test').TestContext} t @param {string} name @param {string[]} rooms */

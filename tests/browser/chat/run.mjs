@@ -260,7 +260,6 @@ test('page, terminal and nc end with the same texts, reactions and order, though
     await until('the thread has its replies', async () => `${await quinn.locator('#thread-log .text').allTextContents()}` === `${thread}`);
   }
 
-
   const before = rosa.shown().length;
   rosa.type('/to #same');
   const last = (await read(1, 'rosa')).slice(-8);

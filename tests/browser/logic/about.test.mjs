@@ -7,6 +7,8 @@ import { test } from 'node:test';
 import { Fake } from '../support/fake.mjs';
 import { Page, joined, numbers } from '../support/pages.mjs';
 
+/** @import { Line } from '../../../crates/web/assets/connection/wire.js' */
+
 /** Two people in a room, and what both see. */
 function pair() {
   const fake = new Fake();
@@ -88,14 +90,14 @@ test('an edit replaces the text everywhere, and waits while there is no majority
     assert.deepEqual([row(page, id).text, row(page, id).isEdited, row(page, id).state], ['the deploy', true, undefined]);
   fake.hasQuorum = false;
   ann.talk.messages.edit(id, 'the | deploy');
-  ann.talk.tick((ann.now += 100));
+  ann.talk.client.tick((ann.now += 100));
   while (ann.hear());
   assert.equal(row(ann, id).state, 'sending');
   fake.hasQuorum = true;
   settle();
   assert.deepEqual([row(ann, id).text, row(bob, id).text], ['the | deploy', 'the | deploy']);
   for (const text of ['/login ann secret', 'x'.repeat(9000)]) assert.ok(!ann.talk.messages.edit(id, text));
-  assert.match(ann.talk.problem, /^Not saved/);
+  assert.match(ann.problem, /^Not saved/);
 });
 
 test('a reply names its original, which may be old, or gone', () => {
@@ -200,14 +202,14 @@ test('without a majority the newest lines can be read, also after a reload, and 
   ann.talk.show('#ops');
   ann.settle();
   assert.deepEqual(ann.texts(), ['one', 'two', 'an error']);
-  assert.match(ann.talk.state, /^Too many servers are down/);
+  assert.match(ann.talk.session.state, /^Too many servers are down/);
   assert.ok(ann.talk.messages.say('two', ann.now));
   assert.deepEqual(ann.texts(), ['one', 'two', 'an error', 'two']);
   // Erased while it could not be seen.
   fake.said.splice(2, 1);
   fake.hasQuorum = true;
   settle();
-  assert.deepEqual([ann.texts(), ann.talk.state], [['one', 'two', 'two'], 'connected']);
+  assert.deepEqual([ann.texts(), ann.talk.session.state], [['one', 'two', 'two'], 'connected']);
   assert.match(JSON.stringify(ann.keep), /two/);
   ann.talk.login.signOut();
   ann.settle();
@@ -230,7 +232,7 @@ test('at random: two people react and edit while connections break, and see the 
       else if (dice < 0.4) {
         page.now += 700;
         if (!page.connection) page.dial();
-        page.talk.tick(page.now);
+        page.talk.client.tick(page.now);
       } else page.hear();
     }
     settle();
@@ -261,10 +263,10 @@ test('who calls people that are not in the room is told so', () => {
     ['@Cyd, @bob: look', '\u2068cyd\u2069 is not in \u2068#ops\u2069'],
   ];
   for (const [text, told] of cases) {
-    ann.talk.problem = '';
+    ann.problem = '';
     ann.talk.messages.say(text, ann.now);
     ann.settle();
-    assert.ok(told ? ann.talk.problem.startsWith(told) : !ann.talk.problem, `${text}: ${ann.talk.problem}`);
+    assert.ok(told ? ann.problem.startsWith(told) : !ann.problem, `${text}: ${ann.problem}`);
   }
 });
 
@@ -278,7 +280,7 @@ test('a stored line that was erased unnoticed came back without a majority, and 
   fake.hasQuorum = false;
   ann.talk.show('#ops');
   while (ann.hear());
-  ann.talk.tick(ann.now);
+  ann.talk.client.tick(ann.now);
   assert.deepEqual(ann.texts(), ['hunter2'], 'no replica could tell');
   fake.hasQuorum = true;
   ann.settle();
@@ -337,7 +339,7 @@ test('a request that needs an upgrade is refused like any other, and is not repe
   ann.talk.messages.erase(fake.said[0].id, 'unsend');
   ann.settle();
   assert.equal(ann.talk.outbox.refused[0].error, 'This is not available until all servers are upgraded.');
-  assert.deepEqual([ann.texts(), ann.talk.requests.later], [['hunter2'], []]);
+  assert.deepEqual([ann.texts(), ann.talk.session.postponed], [['hunter2'], []]);
 });
 
 test('the default of a room was unknown if its first message overtook the list of chats', () => {
@@ -360,10 +362,10 @@ test('the writer is told when an edit adds a mention, and only then', () => {
   fake.connect().write('create|田中|secret');
   const id = says(ann, 'db1 is down');
   const told = ['db1 is down @nobody `@bob` @ann', '@bob db1', '@bob, db1', '@bob @田中さん', '@田中 @all'].map((text) => {
-    ann.talk.problem = '';
+    ann.problem = '';
     ann.talk.messages.edit(id, text);
     settle();
-    return ann.talk.problem.replace(/[\u2068\u2069]/g, '');
+    return ann.problem.replace(/[\u2068\u2069]/g, '');
   });
   const warning = (/** @type {string} */ name) => `Saved, but an edit notifies no one. To notify ${name}, send a new message.`;
   assert.deepEqual(told, ['', warning('@bob'), '', warning('@田中'), warning('@all')]);
@@ -375,9 +377,9 @@ test('a mention of a longer name alerts only its account, and the writer learns 
   fake.connect().write('create|田中太郎|secret');
   tanaka.talk.show('');
   says(ann, '@田中さん');
-  assert.equal(ann.talk.problem, '');
+  assert.equal(ann.problem, '');
   says(ann, '@田中太郎さん');
   tanaka.settle();
   assert.deepEqual(tanaka.told, ['@田中さん']);
-  assert.match(ann.talk.problem, /^.田中太郎. is not in/);
+  assert.match(ann.problem, /^.田中太郎. is not in/);
 });

@@ -6,7 +6,6 @@ import { test } from 'node:test';
 
 import { hasWorsened } from '../../../crates/web/assets/features/oncall/answers.js';
 import { IncidentSelection } from '../../../crates/web/assets/features/oncall/selection.js';
-import { runCommand } from '../../../crates/web/assets/shell/commands.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
 
@@ -55,10 +54,8 @@ test('an incident is worse if its severity is or may be higher, or if it has mor
 
 test('an incident that worsens while a command is typed is left out, and a repeat includes it', async () => {
   const { ann, ids, raise, states } = storm();
-  /** @type {string[]} */
-  const notices = [];
-  const acts = /** @type {Acts} */ ({ showNotice: (text) => void notices.push(text) });
-  const run = (/** @type {string} */ command) => ann.finish(runCommand(ann.talk, acts, command) ?? assert.fail());
+  const { notices } = ann;
+  const run = (/** @type {string} */ command) => ann.finish(ann.run(command) ?? assert.fail());
   ann.talk.incidents.markSeen(ids);
   raise(ids[1]);
   ann.settle();
@@ -84,7 +81,7 @@ for (const wait of ['an outage', 'a reload', 'a lost request', 'a refusal for no
     if (wait === 'a reload') {
       ann.reload();
       await ann.finish(new Promise(setImmediate));
-      assert.match(ann.talk.problem, /has got worse/);
+      assert.match(ann.problem, /has got worse/);
     } else assert.deepEqual((await ann.finish(answer)).leftOut, [ids[0]]);
     assert.deepEqual(states(), ['triggered', 'acknowledged', 'acknowledged']);
   });

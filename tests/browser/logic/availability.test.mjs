@@ -73,9 +73,11 @@ test('a picture leaves the memory with its message, also if the erasure was miss
   for (const page of [bob, ann]) page.settle();
   assert.deepEqual(listCached(), ids.slice(1));
   fake.said.splice(-2, 1);
-  ann.talk.noted('EVENTS_MISSED');
+  ann.talk.session.onLine('note|EVENTS_MISSED|', ann.now);
   ann.settle();
   assert.deepEqual(listCached(), ids.slice(2));
-  ann.talk.forget();
+  ann.cut();
+  ann.talk.login.sign('login', 'ann', 'secret');
+  ann.settle();
   assert.deepEqual(listCached(), []);
 });

@@ -8,6 +8,8 @@ import { SHOWN_BYTES, decodeText, mayBeText } from '../../../crates/web/assets/f
 import { learnEmoji, withEmoji } from '../../../crates/web/assets/store/text/emoji.js';
 import { flat, shape } from '../../../crates/web/assets/store/text/text.js';
 
+/** @import { Part } from '../../../crates/web/assets/store/text/text.js' */
+
 test('a language after a fence is not code, but a first line of code is', () => {
   for (const [block, language, code] of [
     ['```promql\nup == 0\n```\n', 'promql', 'up == 0'],

@@ -4,11 +4,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { readResolved } from '../../../crates/web/assets/features/look-back/reads.js';
-import { MARGIN, SIDE_MAX, STEP, canGrow, chooseRange } from '../../../crates/web/assets/shell/row-range.js';
+import { readResolved } from '../../../crates/web/assets/features/oncall/past-incidents.js';
+import { MARGIN, SIDE_MAX, STEP, canGrow, chooseRange } from '../../../crates/web/assets/shell/messages/row-range.js';
 import { formatDate } from '../../../crates/web/assets/store/dates.js';
 import { Fake } from '../support/fake.mjs';
 import { joined, numbers } from '../support/pages.mjs';
+
+/** @import { Session } from '../../../crates/web/assets/connection/session.js' */
+/** @import { Done, Fields } from '../../../crates/web/assets/connection/wire.js' */
 
 /** @typedef {import('../support/pages.mjs').Page} Page */
 
@@ -16,7 +19,7 @@ import { joined, numbers } from '../support/pages.mjs';
 function isDrawn(page, ask) {
   let hasChanged = false;
   ask();
-  page.talk.shell.changed = () => (hasChanged = true);
+  page.changed = () => (hasChanged = true);
   while (page.hear());
   return hasChanged;
 }
@@ -25,9 +28,9 @@ test('a quiet reply and an unchanged list draw nothing, and all else draws', () 
   const fake = new Fake();
   const ann = joined(fake, 'ann');
   const { talk } = ann;
-  const ping = () => talk.ask(['ping'], undefined, { isQuiet: true });
+  const ping = () => talk.session.ask(['ping'], undefined, { isQuiet: true });
   const fetchRooms = () => talk.directory.fetchRooms(() => {});
-  assert.deepEqual([isDrawn(ann, ping), isDrawn(ann, () => talk.ask(['ping']))], [false, true]);
+  assert.deepEqual([isDrawn(ann, ping), isDrawn(ann, () => talk.session.ask(['ping']))], [false, true]);
   assert.deepEqual([isDrawn(ann, fetchRooms), isDrawn(ann, fetchRooms)], [true, false]);
   const bob = joined(fake, 'bob', '#news');
   assert.deepEqual([isDrawn(ann, fetchRooms), isDrawn(ann, fetchRooms)], [true, false]);
@@ -42,11 +45,11 @@ test('a quiet reply and an unchanged list draw nothing, and all else draws', () 
 test('the last page of a list draws if an earlier one has changed', () => {
   const ann = joined(new Fake(), 'ann');
   const { talk } = ann;
-  talk.poll(['ping'], () => {});
+  talk.session.poll(['ping'], () => {});
   ann.settle();
   const readFirstPage = () => {
-    talk.poll(['rooms'], () => talk.poll(['ping'], () => {}));
-    while (talk.requests.flights[0].fields[0] === 'rooms') ann.hear();
+    talk.session.poll(['rooms'], () => talk.session.poll(['ping'], () => {}));
+    while (talk.session.flights[0].fields[0] === 'rooms') ann.hear();
   };
   assert.deepEqual([isDrawn(ann, readFirstPage), isDrawn(ann, readFirstPage)], [true, false]);
 });
@@ -61,8 +64,8 @@ for (const hasQuorum of [true, false]) {
     talk.show('#ops');
     /** @type {string[]} */
     const sent = [];
-    const { write } = talk.shell;
-    talk.shell.write = (line) => sent.push(line.split('|')[0]) && write(line);
+    const { write } = ann;
+    ann.write = (line) => sent.push(line.split('|')[0]) && write(line);
     const listReads = () => sent.filter((op) => op === 'chats' || op === 'toplevel');
     fake.hasQuorum = hasQuorum;
     ann.dial();
@@ -121,7 +124,7 @@ async function lookBack(rooms, times) {
     answers.push(() => done({ data, fields: ['ok', 'incidents', 'resolved', '', ids.length > 500 ? `id${ids[499]}` : ''] }));
   }
   const names = Array.from({ length: rooms }, (_, at) => `#room${at}`);
-  const read = readResolved(/** @type {Talk} */ ({ isIn: true, ask }), names, { from: 0, until: 1e9 }, () => true);
+  const read = readResolved(/** @type {Session} */ ({ isLoggedIn: true, ask }), names, { from: 0, until: 1e9 }, () => true);
   let trips = 0;
   for (; answers.length; trips++) {
     answers.splice(0).forEach((answer) => answer());

@@ -6,12 +6,13 @@ import { test } from 'node:test';
 
 import { describeEscalation, describeSkipped, listNonMembers } from '../../../crates/web/assets/features/oncall/escalation.js';
 import { currentDuty, isOnDutySoon, listScheduled } from '../../../crates/web/assets/features/oncall/shifts.js';
-import { WEEKDAYS } from '../../../crates/web/assets/features/oncall/typed.js';
+import { WEEKDAYS } from '../../../crates/web/assets/store/typed-times.js';
 import { describeShift } from '../../../crates/web/assets/features/oncall/wording.js';
 import { parseTiming, splitShift, warnAboutWeekend } from '../../../crates/web/assets/features/oncall/working-days.js';
-import { runCommand } from '../../../crates/web/assets/shell/commands.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
+
+/** @import { RoomSchedule } from '../../../crates/web/assets/features/oncall/types.js' */
 
 process.env.TZ = 'Europe/Berlin';
 
@@ -102,15 +103,13 @@ function openSupport() {
   const { talk } = page;
   /** @type {string[]} */
   const sent = [];
-  talk.shell.write = (line) => sent.push(line.replace(/^@[^|]*\|/, ''));
+  page.write = (line) => sent.push(line.replace(/^@[^|]*\|/, ''));
   async function answer(/** @type {string[]} */ ...lines) {
-    for (const line of lines) talk.heard(line, page.now);
+    for (const line of lines) talk.session.onLine(line, page.now);
     await new Promise(setImmediate);
   }
-  /** @type {string[]} */
-  const notices = [];
-  const acts = /** @type {Acts} */ (/** @type {unknown} */ ({ sent() {}, showNotice: (/** @type {string} */ text) => notices.push(text) }));
-  return { talk, sent, answer, notices, run: (/** @type {string} */ typed) => runCommand(talk, acts, typed) };
+  const { notices } = page;
+  return { talk, sent, answer, notices, run: (/** @type {string} */ typed) => page.run(typed) };
 }
 
 test('/page reaches a room that takes callers, and leaves no incident behind', async () => {
@@ -142,7 +141,7 @@ test('the rooms that take callers are asked for only while they are shown, and c
   talk.savedOnCall.save(1);
   talk.callable.rooms = [];
   talk.savedOnCall.restore();
-  talk.isIn = false;
+  talk.session.isLoggedIn = false;
   run('/page #ops down');
   await answer();
   assert.deepEqual(

@@ -6,7 +6,6 @@ import { test } from 'node:test';
 
 import { PAGER, addressOf, nameIn } from '../../../crates/web/assets/connection/wire.js';
 import { nextMonday } from '../../../crates/web/assets/features/later/times.js';
-import { runCommand } from '../../../crates/web/assets/shell/commands.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
 
@@ -18,9 +17,9 @@ function openOps() {
   const { talk } = page;
   /** @type {string[]} */
   const sent = [];
-  talk.shell.write = (line) => sent.push(line.replace(/^@[^|]*\|/, ''));
-  const receive = (/** @type {string[]} */ ...lines) => lines.forEach((line) => talk.heard(line, page.now));
-  return { talk, sent, receive, list: () => [...talk.saved.items.values()].map(({ id, chat, due }) => `${id} ${chat} ${due}`) };
+  page.write = (line) => sent.push(line.replace(/^@[^|]*\|/, ''));
+  const receive = (/** @type {string[]} */ ...lines) => lines.forEach((line) => talk.session.onLine(line, page.now));
+  return { page, talk, sent, receive, list: () => [...talk.saved.items.values()].map(({ id, chat, due }) => `${id} ${chat} ${due}`) };
 }
 
 test('next Monday is never today, and keeps its hour across a change to summer time', () => {
@@ -59,10 +58,9 @@ test('the list follows the other devices, erasures and memberships', () => {
 });
 
 test('/remind writes a note to oneself, and saves it', async () => {
-  const { talk, sent, receive } = openOps();
-  const acts = /** @type {Acts} */ (/** @type {unknown} */ ({ showNotice() {} }));
-  for (const wrong of ['/remind', '/remind 2h', '/remind soon call']) assert.match(`${await runCommand(talk, acts, wrong)}`, /^Type /);
-  const result = runCommand(talk, acts, '/remind me in 1h30m call | the bank');
+  const { page, sent, receive } = openOps();
+  for (const wrong of ['/remind', '/remind 2h', '/remind soon call']) assert.match(`${await page.run(wrong)}`, /^Type /);
+  const result = page.run('/remind me in 1h30m call | the bank');
   receive('ok|sent|ann|70|2027-01-04T09:00:00.000Z', 'ok|later');
   assert.deepEqual([await result, sent], ['', ['send|ann|call | the bank', 'later|70|90m', 'later']]);
 });

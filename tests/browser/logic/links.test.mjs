@@ -5,10 +5,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { createLink, listLinks, revokeLink } from '../../../crates/web/assets/features/admin/links.js';
-import { handOver, listMembers, listPeople, setSuspended } from '../../../crates/web/assets/features/admin/moderation.js';
+import { handOver, listPeople, setSuspended } from '../../../crates/web/assets/features/admin/moderation.js';
 import { Redemption, tokenIn } from '../../../crates/web/assets/features/login/redemption.js';
 import { Fake } from '../support/fake.mjs';
 import { exchange, joined } from '../support/pages.mjs';
+import { listMembers } from '../../../crates/web/assets/store/rooms.js';
+
+/** @import { Fields, Reply } from '../../../crates/web/assets/connection/wire.js' */
 
 /** @type {Reply} */
 const UNKNOWN = { code: 'UNKNOWN', data: [], isForNow: true };
@@ -27,7 +30,7 @@ function team() {
   ann.settle();
   const invite = async (uses = 1) =>
     (await ann.finish(createLink(ann.talk, ADMIN_PASSWORD, 'invite', ['7d', uses, '#ops']))).token ?? assert.fail();
-  /** @param {string} token @param {Shell['exchange']} send */
+  /** @param {string} token @param {import('../../../crates/web/assets/connection/exchange.js').Exchange} send */
   const open = async (token, send = (requests) => exchange(fake, requests)) => {
     const redemption = new Redemption(send, token);
     await redemption.describe();
@@ -43,7 +46,7 @@ test('creating a link needs the password, and leaves neither it nor its privileg
   }
   assert.equal(fake.people.links.size, 0);
   const token = await invite();
-  assert.ok(ann.talk.isIn);
+  assert.ok(ann.talk.session.isLoggedIn);
   assert.deepEqual(
     [...fake.connections].filter(({ me }) => me === 'ann').map(({ isByTicket }) => isByTicket),
     [true],
@@ -55,13 +58,13 @@ test('a link whose reply was lost is created again, and the first one is revoked
   const { fake, ann, invite } = team();
   const earlier = await invite();
   let losses = 1;
-  ann.talk.shell.exchange = async (requests) => {
+  ann.site.exchange = async (requests) => {
     const replies = await exchange(fake, requests);
     return losses-- > 0 ? [replies[0], UNKNOWN] : replies;
   };
   const token = await invite();
-  await ann.finish(listLinks(ann.talk));
-  await ann.finish(listLinks(ann.talk));
+  await ann.finish(listLinks(ann.talk.session));
+  await ann.finish(listLinks(ann.talk.session));
   assert.equal(fake.people.links.size, 3);
   assert.deepEqual(
     [...fake.people.links].filter(([, link]) => !link.isRevoked).map(([one]) => one),
@@ -95,12 +98,12 @@ test('used, expired, revoked and unknown links each say so', async () => {
   await first.redeem('cyd', 'password');
   assert.match((await second.redeem('dan', 'password')).problem, /already been used/);
   Object.assign(fake.people.links.get(expired) ?? {}, { expires: Date.now() });
-  const { links } = await ann.finish(listLinks(ann.talk));
+  const { links } = await ann.finish(listLinks(ann.talk.session));
   assert.deepEqual(
     links.map(({ kind, by, usesLeft, target }) => [kind, by, usesLeft, target]),
     [['invite', 'ann', 1, '#ops']],
   );
-  assert.equal(await ann.finish(revokeLink(ann.talk, links[0].id)), '');
+  assert.equal(await ann.finish(revokeLink(ann.talk.session, links[0].id)), '');
   for (const [token, state] of [
     [used, 'has already been used'],
     [expired, 'has expired'],
@@ -183,7 +186,7 @@ test('an admin searches, suspends, erases and hands over, until the role is take
   bob.settle();
   assert.deepEqual([ann.texts(), bob.texts()], [[], []]);
 
-  zoe.talk.act(['join', '#dev', 'bob']);
+  zoe.talk.session.act(['join', '#dev', 'bob']);
   assert.deepEqual(await ann.finish(listMembers(ann.talk, '#dev')), { owner: 'zoe', others: ['bob'], problem: '' });
   assert.equal(await ann.finish(handOver(ann.talk, '#dev', 'bob')), '');
   assert.deepEqual(fake.rooms.get('#dev')?.members, ['bob', 'zoe']);

@@ -27,7 +27,7 @@ function tab(doors, seed = 0) {
     if (isLeaving) leave();
     return isLeaving;
   };
-  Object.assign(page.talk.shell, { leave, moveOn, served: () => link.served() });
+  Object.assign(page, { leave, moveOn, onServed: () => link.served() });
   /** Everything that the status line has said. @type {Set<string>} */
   const states = new Set();
   const run = (/** @type {number} */ milliseconds) => {
@@ -35,15 +35,15 @@ function tab(doors, seed = 0) {
       if (link.next(page.now) === 'dial') {
         page.connection = fake.connect(link.dial(page.now));
         link.came(page.now);
-        page.talk.up(page.now);
+        page.client.onConnected(page.now);
       }
-      while (page.hear()) states.add(page.talk.state);
-      page.talk.tick(page.now);
+      while (page.hear()) states.add(page.talk.session.state);
+      page.talk.client.tick(page.now);
     }
   };
   page.cut();
   run(1000);
-  assert.deepEqual([link.door, page.talk.state], [doors[0], 'connected']);
+  assert.deepEqual([link.door, page.talk.session.state], [doors[0], 'connected']);
   return { fake, page, link, run, states };
 }
 
@@ -54,7 +54,7 @@ test('a tab that only listens moves within two seconds, also past a second repli
       for (const door of DOORS.slice(0, 2)) fake.cut(door, code);
       run(2000);
       assert.ok(!fake.cutOff.has(link.door), `${code}, seed ${seed}`);
-      assert.equal(page.talk.state, 'connected');
+      assert.equal(page.talk.session.state, 'connected');
     }
   }
 });
@@ -94,12 +94,12 @@ test('while no replica has a leader, each address is tried once, and then one in
     page.talk.messages.say('waits', page.now);
     run(9000);
     assert.equal(link.dials - before, DOORS.length - 1);
-    assert.match(page.talk.state, /^Too many servers are down/);
+    assert.match(page.talk.session.state, /^Too many servers are down/);
     run(120_000);
     assert.ok(link.dials - before <= DOORS.length + 12, `${link.dials - before} connections`);
     fake.cutOff.clear();
     run(7000);
-    assert.deepEqual([fake.said.length, page.texts(), page.talk.state], [1, ['waits'], 'connected']);
+    assert.deepEqual([fake.said.length, page.texts(), page.talk.session.state], [1, ['waits'], 'connected']);
 
     const { door } = link;
     fake.cut(door, code);
@@ -118,9 +118,9 @@ test('a page that meets a cut-off replica after a long time without a network mo
   page.connection = fake.connect(link.dial(page.now));
   fake.cut(link.door, 'NO_LEADER');
   link.came(page.now);
-  page.talk.up(page.now);
+  page.client.onConnected(page.now);
   run(2 * STEP);
-  assert.equal(page.talk.state, 'connected');
+  assert.equal(page.talk.session.state, 'connected');
 });
 
 test('with a single address the page stays, and goes on when the leader is back', () => {
@@ -131,7 +131,7 @@ test('with a single address the page stays, and goes on when the leader is back'
   fake.cutOff.clear();
   page.connection?.queue.push('note|QUORUM_BACK|back');
   run(20_000);
-  assert.deepEqual([link.dials, fake.said.length, page.talk.state], [1, 1, 'connected']);
+  assert.deepEqual([link.dials, fake.said.length, page.talk.session.state], [1, 1, 'connected']);
 });
 
 test('a replica that is 400 ms away has the time to answer on a new HTTPS connection before the first ping has measured that', () => {

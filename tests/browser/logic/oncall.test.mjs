@@ -8,17 +8,11 @@ import { setImmediate as promisesRun } from 'node:timers/promises';
 
 import '../../../crates/web/assets/features/notifications/chat-notification.js';
 import { IncidentSelection } from '../../../crates/web/assets/features/oncall/selection.js';
-import {
-  describeAge,
-  describeIncident,
-  describeOnCall,
-  describePages,
-  describeState,
-  formatTime,
-} from '../../../crates/web/assets/features/oncall/wording.js';
+import { describeIncident, describeOnCall, describePages, describeState } from '../../../crates/web/assets/features/oncall/wording.js';
 import { loadActions } from '../../../crates/web/assets/store/action-storage.js';
 import { Fake } from '../support/fake.mjs';
 import { joined, numbers } from '../support/pages.mjs';
+import { describeAge, formatTime } from '../../../crates/web/assets/store/dates.js';
 
 /** @typedef {import('../support/pages.mjs').Page} Page */
 
@@ -56,8 +50,8 @@ const steps = (page, id) => page.talk.incidents.get(id)?.steps.map(({ what, name
 function record(page) {
   /** @type {string[]} */
   const sent = [];
-  const { write } = page.talk.shell;
-  page.talk.shell.write = (line) => (sent.push(line.replace(/^@[^|]*\|/, '')), write(line));
+  const { write } = page;
+  page.write = (line) => (sent.push(line.replace(/^@[^|]*\|/, '')), write(line));
   return sent;
 }
 
@@ -129,7 +123,7 @@ test('only a new page of this account or of @all rings, also in a muted room and
     () => oncall.page(id, 'bob'),
     () => (ann.cut(), oncall.page(id, 'ann')),
     () => (ann.cut(), oncall.page(old, 'ann'), by(`resolve|${old}`)),
-    () => ann.talk.ask(['find', 'disk']),
+    () => ann.talk.session.ask(['find', 'disk']),
   ].map((step) => {
     step();
     ann.settle();
@@ -157,7 +151,7 @@ test('the result of a page changes the label but not the state, and an unknown o
     [`resolved|bob|${id}`, 'Resolved by bob'],
     [`page_result|ann|${id}|failed|no route`, 'Resolved by bob'],
   ]) {
-    ann.talk.heard(`event|#ops|${new Date(++time).toISOString()}|${event}`, ann.now);
+    ann.talk.session.onLine(`event|#ops|${new Date(++time).toISOString()}|${event}`, ann.now);
     assert.equal(describeState(incident, 'ann', time).label, label, event);
   }
   assert.deepEqual(
@@ -264,7 +258,7 @@ test('the saved copy has its age, claims no paging, yields to the cluster, and i
   ann.reload().login.readStored();
   const label = () => describeIncident(ann.talk, ann.talk.incidents.open[0], now).label;
   assert.equal(label(), 'Triggered, last paged bob');
-  ann.talk.cutOff('NO_QUORUM');
+  ann.talk.session.onLine('note|NO_QUORUM|', ann.now);
   assert.equal(label(), 'Triggered, no majority');
   ann.talk.savedOnCall.update(now + 300_000);
   assert.equal(describeAge(ann.talk.savedOnCall.currentAt, now + 300_000), '13:00 (5 minutes ago)');
@@ -334,7 +328,7 @@ test('the list agrees with the server after any mix of requests, late replies, m
         () => pick(2) || ann.dial(),
         () => ann.connection && (ann.connection.isBehind = !pick(3)),
         () => ann.talk.incidents.fetchSteps(ann.talk.incidents.open),
-        () => ann.talk.tick((ann.now += 500)),
+        () => ann.talk.client.tick((ann.now += 500)),
       ];
       moves[pick(moves.length)]();
       for (let lines = pick(12); lines > 0 && ann.hear(); lines--) await promisesRun();

@@ -11,6 +11,8 @@ import { loadActions } from '../../../crates/web/assets/store/action-storage.js'
 import { Fake } from '../support/fake.mjs';
 import { Page, joined, numbers } from '../support/pages.mjs';
 
+/** @import { NewAction } from '../../../crates/web/assets/store/action-types.js' */
+
 /** Ann is in `#ops`, where she has written these texts. @param {string[]} texts */
 function start(...texts) {
   const fake = new Fake();
@@ -31,7 +33,7 @@ function openTab({ fake, name, keep }) {
 function reload(page) {
   page.reload().login.readStored();
   page.talk.show('#ops');
-  page.talk.tick(page.now);
+  page.talk.client.tick(page.now);
 }
 
 /** From now on, the replicas greet with these ids of their cluster, and then with the last. @param {Fake} fake @param {string[]} ids */
@@ -56,7 +58,7 @@ test('at random: two tabs that share the outbox send each message once and in or
     for (let step = 0; step < 150; step++) {
       const tab = tabs[Math.floor(random() * 2)];
       const dice = random();
-      if (dice < 0.2) tab.talk.onOutboxStored(tab.now);
+      if (dice < 0.2) tab.talk.outbox.sync();
       if (dice < 0.1) tab.talk.messages.say(`${typed[typed.push(`line ${step}`) - 1]}`, tab.now);
       else if (dice < 0.15) tab.talk.messages.edit(ids[0], edits[edits.push(`edit ${step}`) - 1]);
       else if (dice < 0.25) tab.cut();
@@ -64,12 +66,12 @@ test('at random: two tabs that share the outbox send each message once and in or
       else if (dice < 0.3) fake.hasQuorum = !fake.hasQuorum;
       else if (dice < 0.5) {
         if (!tab.connection) tab.dial();
-        tab.talk.tick((tab.now += 1500));
+        tab.talk.client.tick((tab.now += 1500));
       } else for (let lines = 0; lines < 5; lines++) tab.hear();
     }
     fake.hasQuorum = true;
     for (const tab of [...tabs, ...tabs]) {
-      tab.talk.onOutboxStored(tab.now);
+      tab.talk.outbox.sync();
       tab.settle();
     }
     typed[0] = applied.at(-1) ?? typed[0];
@@ -90,7 +92,7 @@ test('a tab leaves an action to the tab that has made it, and takes over when th
   other.settle();
   ann.cut();
   ann.talk.messages.say('hello', ann.now);
-  other.talk.onOutboxStored(other.now);
+  other.talk.outbox.sync();
   assert.deepEqual([other.texts(), said()], [['hello'], []]);
   other.settle();
   assert.deepEqual(said(), ['hello']);
@@ -102,7 +104,7 @@ test('a tab that has slept does not send what another has taken back', () => {
   other.settle();
   ann.cut();
   ann.talk.messages.say('oops', ann.now);
-  other.talk.onOutboxStored(other.now);
+  other.talk.outbox.sync();
   assert.ok(ann.talk.messages.takeBack(loadActions(ann.keep)[0].key));
   other.settle();
   assert.deepEqual([said(), other.texts(), fake.said], [[], [], []]);
@@ -113,7 +115,7 @@ test('the caller of a page gets its incident, also if another tab has sent it', 
   ann.cut();
   const result = ann.talk.incidents.trigger('#ops', '', 'help');
   openTab(ann).settle();
-  ann.talk.onOutboxStored(ann.now);
+  ann.talk.outbox.sync();
   assert.deepEqual([await ann.finish(result), fake.oncall.stored.length], [{ problem: '', id: fake.said[0].id }, 1]);
 });
 
@@ -135,7 +137,7 @@ test('after an outage a page goes first, and it is accepted when the outbox is f
   ann.cut();
   assert.ok(ann.talk.outbox.add(...Array.from({ length: 1000 }, () => ({ kind: 'message', chat: '#ops', text: 'more' }))));
   assert.ok(!ann.talk.messages.say('too much', ann.now));
-  assert.match(ann.talk.problem, /^Too much is waiting/);
+  assert.match(ann.problem, /^Too much is waiting/);
   ann.talk.incidents.trigger('#ops', '', 'help');
   ann.dial();
   while (!said().length) ann.hear();
@@ -180,8 +182,8 @@ test('a tab leaves a bulky action alone for as long as another one is sending it
     tab.talk.outbox.define({ bulky: { limit: LIMITS.day, describe: () => '', isBulky: true, send: () => senders.push(tab) } });
   ann.talk.outbox.add({ kind: 'bulky', chat: '#ops' });
   for (let second = 0; second < 10; second++) {
-    other.talk.onOutboxStored(other.now);
-    for (const tab of [ann, other]) tab.talk.tick((tab.now += 1000));
+    other.talk.outbox.sync();
+    for (const tab of [ann, other]) tab.talk.client.tick((tab.now += 1000));
   }
   assert.equal(senders.length, 1);
   other.settle();
@@ -207,7 +209,7 @@ test('another account neither sees nor sends the actions, and a tab of the first
   bob.talk.login.sign('login', 'bob', 'secret');
   bob.settle();
   assert.deepEqual([bob.talk.outbox.actions, loadActions(ann.keep), fake.said], [[], [], []]);
-  ann.talk.onOutboxStored(ann.now);
+  ann.talk.outbox.sync();
   ann.settle();
   assert.equal(`${fake.said.map(({ from, text }) => `${from}: ${text}`)}`, 'ann: mine');
 });
@@ -308,7 +310,7 @@ test('each kind of action is held after its limit, also if the clock was set bac
       ann.talk.outbox.add(...actions.map((action) => ({ ...action, chat: '#ops' })));
       for (const late of [0, 1]) {
         context.mock.timers.setTime(typedAt + direction * (limit + late));
-        ann.talk.tick((ann.now += 1000));
+        ann.talk.client.tick((ann.now += 1000));
         assert.equal(ann.talk.outbox.refused.length, late * actions.length, JSON.stringify(actions));
       }
     }
@@ -322,7 +324,7 @@ test('an overdue action that the person has not asked for is dropped, and one fr
   ann.talk.outbox.add({ kind: 'unread', chat: '#ops' });
   ann.talk.messages.edit(ids[0], 'edited');
   context.mock.timers.tick(LIMITS.week.within);
-  ann.talk.tick(ann.now);
+  ann.talk.client.tick(ann.now);
   greetWith(fake, 'restored');
   ann.settle();
   assert.match(`${ann.talk.outbox.actions.map(({ text, error }) => `${text}: ${error}`)}`, /^edited: The server was restored[^,]*,[^,]*$/);

@@ -10,13 +10,13 @@ import { Keep } from '../../../crates/web/assets/store/keep.js';
 import { Link } from '../../../crates/web/assets/connection/link.js';
 import { loadActions } from '../../../crates/web/assets/store/action-storage.js';
 import { leaveDrafts } from '../../../crates/web/assets/store/drafts.js';
-import { dayName } from '../../../crates/web/assets/store/log.js';
 import { arrange, counted } from '../../../crates/web/assets/store/order.js';
 import { sha256 } from '../../../crates/web/assets/features/login/sha256.js';
 import { BREAK, asName, asText, mayHoldPassword, read, request, sentence } from '../../../crates/web/assets/connection/wire.js';
 import { pieces } from '../../../crates/web/assets/store/text/pieces.js';
 import { Fake } from '../support/fake.mjs';
 import { Page, joined, numbers } from '../support/pages.mjs';
+import { dayName } from '../../../crates/web/assets/store/dates.js';
 
 test('a line is split as the protocol says, and a text keeps its pipes', () => {
   assert.deepEqual(read('@k1|msg|17|alice|#ops|2026-12-20T09:30:00.000Z|a | b||').fields.at(-1), 'a | b||');
@@ -46,7 +46,7 @@ test('a command of another chat program reaches nobody', () => {
   const fake = new Fake();
   const ann = joined(fake, 'ann');
   for (const typed of ['/msg bob my secret', '/help']) assert.equal(ann.talk.messages.say(typed, ann.now), false, typed);
-  assert.match(ann.talk.problem, /Unknown command: \/help/);
+  assert.match(ann.problem, /Unknown command: \/help/);
   const typed = ['/me waves', '/etc/passwd is gone', '//help is a word', '//TODO: a comment', '/ 2'];
   for (const text of typed) assert.ok(ann.talk.messages.say(text, ann.now), text);
   ann.settle();
@@ -77,7 +77,7 @@ test('a command or a request with a password is not sent, whatever stands in fro
   ]) {
     assert.ok(mayHoldPassword(typed), typed);
     assert.equal(ann.talk.messages.say(typed, ann.now), false, typed);
-    assert.match(ann.talk.problem, /^Not sent\..*password/, typed);
+    assert.match(ann.problem, /^Not sent\..*password/, typed);
   }
   assert.doesNotMatch(JSON.stringify([ann.keep, ann.tab]), /secret/);
   const ordinary = ['login works again', 'create a backup, please', '1. login', '12|a', '500|a', 'redeem the voucher', 'the table: 1|2', '@bob login', '/loginctl is a program'];
@@ -92,14 +92,14 @@ test('a page that has left a replica without a majority does not leave again', (
   ann.talk.messages.say('are you there?', ann.now);
   while (ann.connection && ann.leaves === 0) {
     while (ann.hear());
-    ann.talk.tick((ann.now += 200));
+    ann.talk.client.tick((ann.now += 200));
   }
-  for (let at = 0; at < 100; at++) ann.talk.tick((ann.now += 200));
+  for (let at = 0; at < 100; at++) ann.talk.client.tick((ann.now += 200));
   assert.equal(ann.leaves, 1);
   fake.hasQuorum = true;
   ann.settle();
   assert.deepEqual(ann.texts(), ['are you there?']);
-  assert.equal(ann.talk.state, 'connected');
+  assert.equal(ann.talk.session.state, 'connected');
 });
 
 test('line breaks of all systems become one character, and other control characters go', () => {
@@ -307,7 +307,7 @@ test('a new account with the name of a deleted one begins under a line of its ow
     alice.settle();
   };
   for (let at = 0; at < 70; at++) write(fred, 'alice', `old ${at}`);
-  fred.talk.act(['delete']);
+  fred.talk.session.act(['delete']);
   fred.settle();
   const next = joined(fake, 'fred');
   const kinds = () => alice.shown().filter((item) => item.begun || item.text).map((item) => (item.begun ? 'begun' : item.text));
@@ -348,7 +348,7 @@ test('a push before the first history hides no gap', () => {
   alice.talk.login.sign('create', 'alice', 'secret');
   alice.settle();
   alice.talk.search.find('#ops', (name) => alice.talk.show(name));
-  while (!alice.talk.open) alice.hear();
+  while (!alice.talk.chats.open) alice.hear();
   const connection = alice.connection ?? assert.fail('no connection');
   const { queue } = connection;
   connection.queue = [];
@@ -368,7 +368,7 @@ test('an account whose making lost its answer is logged in to', () => {
   alice.dial();
   alice.cut();
   alice.settle();
-  assert.ok(alice.talk.isIn);
+  assert.ok(alice.talk.session.isLoggedIn);
   const other = new Page(fake, 'alice');
   other.talk.login.sign('create', 'alice', 'another');
   other.settle();
@@ -385,7 +385,7 @@ test('signing out ends the ticket and leaves nothing', () => {
   assert.equal(fake.accounts.get('alice')?.tickets.size, 0);
   alice.settle();
   assert.deepEqual([alice.keep.storage, alice.tab.storage], [{}, {}]);
-  assert.ok(!JSON.stringify([alice.talk.outbox.actions, [...alice.talk.logs.all], [...alice.talk.chats.all], alice.talk.me]).includes('alice'));
+  assert.equal(alice.client.signedIn, undefined);
 });
 
 test('a ticket that was left while no replica answered is ended before the next login', () => {
@@ -430,7 +430,7 @@ test('a new password leaves the page signed in', () => {
   assert.deepEqual(problems, ['The old password is wrong.', '']);
   alice.cut();
   alice.settle();
-  assert.ok(alice.talk.isIn && fake.accounts.get('alice')?.password === 'new');
+  assert.ok(alice.talk.session.isLoggedIn && fake.accounts.get('alice')?.password === 'new');
 });
 
 test('a new password ends the login of other pages, and one with the new ticket goes on', () => {
@@ -450,12 +450,12 @@ test('a new password ends the login of other pages, and one with the new ticket 
   alice.settle();
   // Tabs share what they store.
   tab.keep = alice.keep;
-  tab.talk.keep = alice.keep;
+  tab.reload();
   tab.settle();
   phone.settle();
-  assert.deepEqual([tab.talk.isIn, tab.why], [true, null]);
+  assert.deepEqual([tab.talk.session.isLoggedIn, tab.why], [true, null]);
   assert.match(phone.why ?? '', /has a new password/);
-  assert.deepEqual([phone.talk.me, phone.talk.logs.all.size, phone.talk.outbox.actions], ['', 0, []]);
+  assert.deepEqual([phone.talk.me, phone.client.signedIn], ['', undefined]);
   assert.equal(loadActions(phone.keep)[0].text, 'not sent');
 });
 
@@ -468,7 +468,7 @@ test('a connection that is lost while a password is set is told', () => {
   alice.cut();
   assert.match(problems.join(), /^The connection was lost/);
   alice.settle();
-  assert.ok(alice.talk.isIn);
+  assert.ok(alice.talk.session.isLoggedIn);
 });
 
 test('what was typed for a deleted account is not there for a new one of its name', () => {
@@ -505,16 +505,16 @@ test('at random: cut connections, lost answers and reloads leave each line there
       if (dice < 0.15) {
         const text = random() < 0.5 ? 'ok' : `${page.name} ${step}`;
         // Before the first login of a page nothing can be typed.
-        if (page.talk.messages.say(text, page.now)) typed.get(page)?.push(text);
+        if (page.talk.messages?.say(text, page.now)) typed.get(page)?.push(text);
       } else if (dice < 0.2) page.cut();
       else if (dice < 0.22) {
-        page.reload();
+        page.reload().login.readStored();
         page.talk.show('#ops');
       } else if (dice < 0.24) fake.hasQuorum = !fake.hasQuorum;
       else if (dice < 0.4) {
         page.now += 700;
-        if (!page.connection && page.talk.isWaiting) page.dial();
-        page.talk.tick(page.now);
+        if (!page.connection && page.talk.client.isWaiting) page.dial();
+        page.talk.client.tick(page.now);
       } else page.hear();
       check(page);
     }

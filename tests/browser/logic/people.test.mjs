@@ -27,7 +27,7 @@ class World {
   erased = new Set();
   /** Lines that waited in a tab which another person took. @type {Set<string>} */
   lost = new Set();
-  /** The ids of which a tab has heard that they are erased, since it was loaded. @type {Map<Talk, Set<number>>} */
+  /** The ids of which a tab has heard that they are erased, since it was loaded. @type {Map<object, Set<number>>} */
   heard = new Map();
 
   /** @param {number} seed */
@@ -46,7 +46,9 @@ class World {
 
   /** @param {Page} page */
   type(page) {
-    const { open, me } = page.talk;
+    const { me } = page.talk;
+    if (!me) return;
+    const { open } = page.talk.chats;
     const text = `${me} to ${open}, ${this.typed.size}`;
     if (page.talk.messages.say(text, page.now)) this.typed.add(text);
   }
@@ -60,7 +62,7 @@ class World {
   /** Erases or corrects one of the last own lines: others are likely to be fetching it. @param {Page} page */
   regret(page) {
     const own = page.shown().filter(({ id, isMine, text, to }) => id && isMine && text && to?.startsWith('#')).slice(-3);
-    if (!own.length || !page.talk.isIn || !this.fake.hasQuorum) return;
+    if (!own.length || !page.talk.session.isLoggedIn || !this.fake.hasQuorum) return;
     const line = this.one(own);
     if (this.random() < 0.6) page.talk.messages.erase(line.id);
     else page.talk.messages.edit(line.id, `${line.text}!`);
@@ -70,8 +72,8 @@ class World {
   /** The page reads some lines. What it has heard to be erased is never there again. @param {Page} page @param {number} seed */
   hear(page, seed) {
     const { talk } = page;
-    const heard = this.heard.get(talk) ?? new Set();
-    this.heard.set(talk, heard);
+    const heard = this.heard.get(talk.client) ?? new Set();
+    this.heard.set(talk.client, heard);
     for (let left = 1 + Math.floor(this.random() * 8); left > 0; left--) {
       const [, id] = page.connection?.queue[0]?.match(/^event\|.*\|erased\|\w+\|(\d+)$/) ?? [];
       if (id) heard.add(Number(id));
@@ -89,7 +91,7 @@ class World {
     this.fake.logOut(account);
     while (page.hear());
     if (page.talk.login.account) return;
-    this.heard.delete(page.talk);
+    this.heard.delete(page.client);
     const next = this.one(PEOPLE);
     if (next !== account.name) loadActions(page.keep).forEach((/** @type {{ text: string }} */ { text }) => this.lost.add(text));
     page.name = next;
@@ -111,11 +113,11 @@ class World {
     else if (dice < 0.345) page.reload();
     else if (dice < 0.35) this.replace(page);
     else if (dice < 0.37) this.fake.hasQuorum = this.random() < 0.7;
-    else if (dice < 0.41) talk.marks.see();
+    else if (dice < 0.41) talk.marks?.see();
     else if (dice < 0.56) {
       page.now += 700;
-      if (!page.connection && talk.isWaiting) page.dial();
-      talk.tick(page.now);
+      if (!page.connection && talk.client.isWaiting) page.dial();
+      talk.client.tick(page.now);
     } else this.hear(page, seed);
   }
 
@@ -140,7 +142,7 @@ class World {
       const isThere = said.has(text) || this.erased.has(text) || this.lost.has(text) || waiting.has(text);
       assert.ok(isThere, `seed ${seed}: "${text}" was lost`);
     }
-    for (const page of this.pages.filter(({ talk }) => talk.isIn)) this.checkPage(page, seed);
+    for (const page of this.pages.filter(({ talk }) => talk.session.isLoggedIn)) this.checkPage(page, seed);
   }
 
   /** @param {Page} page @param {number} seed */

@@ -67,8 +67,8 @@ test('after a reload without a majority, the whole text is there as a saved copy
   ann.settle();
   assert.ok(ann.talk.pins.isCurrent('#ops'));
   fake.hasQuorum = false;
-  const { pins, chats } = ann.reload();
-  ann.talk.login.readStored();
+  ann.reload().login.readStored();
+  const { pins, chats } = ann.talk;
   ann.settle();
   assert.deepEqual([ann.talk.pins.linesOf('#ops').map(({ text }) => text), ann.talk.pins.isCurrent('#ops')], [[runbook], false]);
   assert.ok(chats.get('#ops') && pins.savedAt('#ops') >= begun);
@@ -145,7 +145,7 @@ test('the copy ends up equal to the pins, whatever overtakes a reply or is lost'
     for (let step = 0; step < 60; step++) {
       steps[Math.floor(random() * steps.length)]();
       for (let lines = random() * 12; lines > 1; lines--) ann.hear();
-      ann.talk.tick((ann.now += 100));
+      ann.talk.client.tick((ann.now += 100));
     }
     ann.settle();
     assert.deepEqual(

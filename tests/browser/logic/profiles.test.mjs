@@ -21,10 +21,10 @@ function pair() {
   ann.settle();
   /** @param {Page} page @param {string} text */
   const says = (page, text) => {
-    page.talk.problem = '';
+    page.problem = '';
     page.talk.messages.say(text, page.now);
     for (const one of [page, ann, bob]) one.settle();
-    return plain(page.talk.problem);
+    return plain(page.problem);
   };
   return { fake, ann, bob, says };
 }
@@ -59,7 +59,7 @@ test('people are looked up in batches after the messages, cached, refreshed, and
   const draw = () => [...names, '#ops', '@operator'].map((name) => ann.talk.people.get(name).displayName);
   ann.talk.show('bob');
   draw();
-  ann.talk.tick(ann.now);
+  ann.talk.client.tick(ann.now);
   assert.deepEqual(served(fake, 'whois'), []);
   ann.settle();
   assert.equal(draw()[7], 'Seven');
@@ -134,7 +134,7 @@ test('quiet hours hold notifications back, but not on-call pages', async () => {
   assert.match(await ann.talk.profile.setQuietHours({ from, until: from, zone: 'UTC' }), /different times/);
   assert.equal(await ann.finish(ann.talk.profile.setQuietHours({ from, until, zone: 'UTC' })), '');
   says(bob, 'hello @ann');
-  await bob.finish(new Promise((resolve) => bob.talk.act(['trigger', '#ops', '', '', 'disk full'], resolve)));
+  await bob.finish(new Promise((resolve) => bob.talk.session.act(['trigger', '#ops', '', '', 'disk full'], resolve)));
   const { id } = fake.said.at(-1) ?? assert.fail();
   fake.oncall.page(id, 'ann');
   ann.settle();

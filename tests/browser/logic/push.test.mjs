@@ -20,7 +20,7 @@ async function run(page, seconds = 1) {
   for (let step = 0; step < seconds * 10; step++) {
     if (!page.connection) page.dial();
     while (page.hear());
-    page.talk.tick((page.now += 100));
+    page.talk.client.tick((page.now += 100));
     await promisesRun();
   }
 }
@@ -39,7 +39,7 @@ function device() {
     subscribe: async (/** @type {string} */ key) => ['point', 'auth', `https://push.test/${key}`],
     unsubscribe: () => (pusher.ends += 1),
   };
-  page.talk.shell.pusher = pusher;
+  page.pusher = page.talk.push.pusher = pusher;
   /** @type {string[]} */
   const asked = [];
   const server = { refusal: '' };
@@ -349,10 +349,10 @@ test('an account that was blocked on another device does not alert in a shared r
 test('a choice whose answer was lost is repeated with its key, and does not undo a later one', () => {
   const { page, bob, phone } = team();
   page.talk.alerts.setLevel('#ops', 'nothing');
-  page.talk.act(['block', 'bob']);
+  page.talk.session.act(['block', 'bob']);
   page.cut();
   phone('notify|#ops|all', 'unblock|bob');
-  assert.deepEqual([page.talk.isIn, page.talk.requests.later], [true, []]);
+  assert.deepEqual([page.talk.session.isLoggedIn, page.talk.session.postponed], [true, []]);
   bob('send|#ops|one');
   assert.deepEqual(page.told, ['one']);
 });

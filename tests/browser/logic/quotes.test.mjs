@@ -9,6 +9,8 @@ import { flat } from '../../../crates/web/assets/store/text/text.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
 
+/** @import { Fields } from '../../../crates/web/assets/connection/wire.js' */
+
 const SITE = 'https://chat.example';
 const linksOf = (/** @type {string} */ text) => listMessageLinks(text, () => [SITE]).map(({ chat, id }) => `${chat} ${id}`);
 
@@ -38,7 +40,7 @@ function lookAtQuote() {
   const fake = new Fake();
   const [bob, ann] = [joined(fake, 'bob'), joined(fake, 'ann')];
   const write = (/** @type {Fields} */ ...fields) => {
-    bob.talk.ask(fields);
+    bob.talk.session.ask(fields);
     bob.settle();
   };
   write('send', '#ops', 'the disk is full');
@@ -69,7 +71,7 @@ test('a quote follows an edit and an erasure at once, and belongs to the chat th
 });
 
 test('an answer that an erasure or the loss of the room has overtaken is not shown', () => {
-  for (const overtake of /** @type {((talk: Talk, id: number) => void)[]} */ ([
+  for (const overtake of /** @type {((talk: import('../support/pages.mjs').Parts, id: number) => void)[]} */ ([
     (talk, id) => talk.logs.amend([id]),
     (talk) => talk.chats.gone('#ops'),
   ])) {
@@ -95,14 +97,14 @@ test('a quote is fetched again after a lost connection', () => {
   fake.said.length = 0;
   ann.dial();
   hearAll();
-  ann.talk.tick(ann.now);
+  ann.talk.client.tick(ann.now);
   hearAll();
   assert.equal(quoted(), null);
 });
 
 test('at most ten quotes are asked for at a time, and none that is out of view', () => {
   const { ann } = lookAtQuote();
-  const countAsked = () => ann.talk.requests.flights.filter(({ fields }) => fields[0] === 'thread').length;
+  const countAsked = () => ann.talk.session.flights.filter(({ fields }) => fields[0] === 'thread').length;
   ann.talk.quotes.inView = [];
   ann.talk.quotes.tick();
   assert.equal(countAsked(), 0);

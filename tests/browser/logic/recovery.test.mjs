@@ -39,7 +39,7 @@ function refuseOnce(fake, op, code) {
 
 /** Erases messages with a single request, as another client of this account can. @param {Page} page @param {number[]} ids */
 function eraseAll(page, ids) {
-  page.talk.act(['erase', ids.join(',')]);
+  page.talk.session.act(['erase', ids.join(',')]);
   page.settle();
 }
 
@@ -63,7 +63,7 @@ for (const { code, leaves } of [
     assert.equal(requests[1], requests[0]);
     assert.deepEqual(bob.texts(), ['one', 'two']);
     assert.deepEqual(ann.talk.outbox.actions, []);
-    assert.equal(ann.talk.problem, '');
+    assert.equal(ann.problem, '');
     assert.equal(ann.leaves, leaves);
   });
 }
@@ -78,7 +78,7 @@ test('an edit that gets a retry is repeated, and a later edit does not overtake 
   ann.settle();
   assert.equal(requests.length, 3);
   assert.deepEqual(ann.texts(), ['third']);
-  assert.equal(bob.talk.problem, '');
+  assert.equal(bob.problem, '');
 });
 
 test('a history that gets a retry is requested again', () => {

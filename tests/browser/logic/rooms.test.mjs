@@ -37,13 +37,13 @@ test('typed names and groups become names of rooms', () => {
 
 test('a new room never turns out to be an existing one', async () => {
   const { fake, ann, bob } = team();
-  bob.talk.ask(['join', '#plans']);
+  bob.talk.session.ask(['join', '#plans']);
   const { name, problem } = await finish(ann, createRoom(ann.talk, '#plans', true, ['cyd']));
   assert.deepEqual([name, fake.rooms.get('#plans')?.members], [undefined, ['bob']]);
   assert.match(problem, /already exists/);
   // Bob is faster by a moment.
   const creating = createRoom(ann.talk, '#race', true, ['cyd']);
-  bob.talk.ask(['join', '#race']);
+  bob.talk.session.ask(['join', '#race']);
   assert.match((await finish(ann, creating)).problem, /already exists/);
   assert.deepEqual(fake.rooms.get('#race')?.members, ['bob']);
 });
@@ -52,7 +52,7 @@ test('whoever joins a new room before it is private is removed', async () => {
   const { fake, ann, eve } = team();
   const set = fake.do_set.bind(fake);
   fake.do_set = (...all) => {
-    eve.talk.ask(['join', '#plans']);
+    eve.talk.session.ask(['join', '#plans']);
     return set(...all);
   };
   assert.deepEqual(await finish(ann, createRoom(ann.talk, '#plans', true, ['bob'])), { name: '#plans', problem: '' });
@@ -68,10 +68,10 @@ test('nobody is added to a room that could not be made private', async () => {
 
 test('a group gets the same private room again, and never one that others can read', async () => {
   const { fake, ann, bob } = team();
-  for (const name of ['', 'ann', 'cyd']) bob.talk.ask(['join', '#ann-bob-cyd', name]);
+  for (const name of ['', 'ann', 'cyd']) bob.talk.session.ask(['join', '#ann-bob-cyd', name]);
   assert.equal((await finish(ann, openGroup(ann.talk, ['cyd', 'bob']))).name, '#ann-bob-cyd-2');
   assert.equal((await finish(bob, openGroup(bob.talk, ['ann', 'cyd']))).name, '#ann-bob-cyd-2');
-  bob.talk.ask(['join', '#ann-bob-cyd-2', 'eve']);
+  bob.talk.session.ask(['join', '#ann-bob-cyd-2', 'eve']);
   assert.equal((await finish(ann, openGroup(ann.talk, ['cyd', 'bob']))).name, '#ann-bob-cyd-3');
   assert.ok(fake.rooms.get('#ann-bob-cyd-3')?.isClosed);
 });
@@ -79,8 +79,8 @@ test('a group gets the same private room again, and never one that others can re
 test('reading the default level keeps the level of the owner', async () => {
   const { fake, ann } = team();
   const own = () => fake.accounts.get('ann')?.levels.get('#ops');
-  ann.talk.ask(['set', '#ops', 'notify', 'all']);
-  assert.deepEqual([await finish(ann, readDefault(ann.talk, '#ops')), own()], ['all', undefined]);
+  ann.talk.session.ask(['set', '#ops', 'notify', 'all']);
+  assert.deepEqual([await finish(ann, readDefault(ann.talk.session, '#ops')), own()], ['all', undefined]);
   ann.talk.alerts.setLevel('#ops', 'nothing');
-  assert.deepEqual([await finish(ann, readDefault(ann.talk, '#ops')), own()], ['all', 'nothing']);
+  assert.deepEqual([await finish(ann, readDefault(ann.talk.session, '#ops')), own()], ['all', 'nothing']);
 });

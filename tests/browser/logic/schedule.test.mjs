@@ -6,12 +6,15 @@ import { test } from 'node:test';
 
 import { toCsv } from '../../../crates/web/assets/features/look-back/csv.js';
 import { medianTimeUntil } from '../../../crates/web/assets/features/look-back/figures.js';
-import { askAboutAfternoon } from '../../../crates/web/assets/features/oncall/typed.js';
-import { formatTime, describePeriod, describeTypedPeriod } from '../../../crates/web/assets/features/oncall/wording.js';
+import { askAboutAfternoon } from '../../../crates/web/assets/store/typed-times.js';
+import { describePeriod, describeTypedPeriod } from '../../../crates/web/assets/features/oncall/wording.js';
 import { warnAboutPeople } from '../../../crates/web/assets/features/phones/reach.js';
 import { countWaiting } from '../../../crates/web/assets/features/oncall/waiting-alerts.js';
 import { listGroups } from '../../../crates/web/assets/features/oncall/titles.js';
 import { findIncidents, linkIncidents, linkSchedule, withLocalTimes } from '../../../crates/web/assets/store/text/notices.js';
+import { formatTime } from '../../../crates/web/assets/store/dates.js';
+
+/** @import { Incident } from '../../../crates/web/assets/features/oncall/types.js' */
 
 process.env.TZ = 'Europe/Berlin';
 const THURSDAY = Date.parse('2027-01-07T12:00Z');

@@ -5,8 +5,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { MessageSearch } from '../../../crates/web/assets/store/message-search.js';
-import { translateQuery } from '../../../crates/web/assets/store/search-query.js';
+import { MessageSearch } from '../../../crates/web/assets/features/search/message-search.js';
+import { translateQuery } from '../../../crates/web/assets/features/search/query.js';
 import { learnEmoji } from '../../../crates/web/assets/store/text/emoji.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
@@ -24,7 +24,7 @@ function team() {
   const ann = joined(fake, 'ann');
   const dev = joined(fake, 'dev');
   const write = (/** @type {string[]} */ ...requests) => {
-    for (const request of requests) dev.talk.ask(request.split('|'));
+    for (const request of requests) dev.talk.session.ask(request.split('|'));
     dev.settle();
     ann.settle();
   };

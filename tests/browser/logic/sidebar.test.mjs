@@ -37,11 +37,12 @@ test('a star counts while it waits in the outbox, and no longer when it is refus
 });
 
 test('an event that overtakes the list of stars counts', () => {
-  const { talk, now } = joined(new Fake(), 'ann');
-  talk.shell.write = () => {};
-  talk.requests.flights = [];
+  const page = joined(new Fake(), 'ann');
+  const { talk, now } = page;
+  page.write = () => {};
+  talk.session.flights = [];
   talk.stars.fetch();
   const event = (/** @type {string} */ chat, /** @type {string} */ value) => `event|${chat}|2027-01-04T09:00:00Z|star|ann|${value}`;
-  for (const line of [event('#ops', 'off'), event('bob', 'on'), 'star|#ops', 'star|#db', 'ok|star|2']) talk.heard(line, now);
+  for (const line of [event('#ops', 'off'), event('bob', 'on'), 'star|#ops', 'star|#db', 'ok|star|2']) talk.session.onLine(line, now);
   assert.deepEqual([...talk.stars.all], ['#db', 'bob']);
 });

@@ -6,7 +6,6 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { editRotation } from '../../../crates/web/assets/features/oncall/rotation-form.js';
-import { runCommand } from '../../../crates/web/assets/shell/commands.js';
 import { Fake } from '../support/fake.mjs';
 import { joined } from '../support/pages.mjs';
 
@@ -25,7 +24,7 @@ function openOps() {
   page.settle();
   /** @type {string[]} */
   const sent = [];
-  talk.shell.write = (line) => sent.push(line.replace(/^@[^|]*\|/, ''));
+  page.write = (line) => sent.push(line.replace(/^@[^|]*\|/, ''));
   return { page, talk, sent };
 }
 
@@ -34,21 +33,21 @@ for (const row of rows) {
     context.mock.method(Date, 'now', () => Date.parse('2027-01-12T02:37+01:00'));
     const [command, wanted] = row.split(' => ');
     const { page, talk, sent } = openOps();
-    const acts = /** @type {Acts} */ ({
-      sent() {},
-      showOnCall(room, names) {
-        if (names) return editRotation(talk, acts, room, names);
+    /** @type {Partial<typeof talk>} */
+    const views = {
+      showRoom(room, names) {
+        if (names) return editRotation(talk, room, names);
         talk.schedule.showRoom(room);
         return talk.schedule.update(Date.now());
       },
-      showOnCallView(_, { room } = {}) {
-        if (room) return void acts.showOnCall(room);
+      showView(_, { room } = {}) {
+        if (room) return void views.showRoom?.(room);
         talk.schedule.showAll('on call', true);
         return talk.callable.refresh();
       },
-    });
+    };
 
-    const result = runCommand(talk, acts, command) ?? assert.fail('an unknown command');
+    const result = page.run(command, views) ?? assert.fail('an unknown command');
     if (wanted === 'refused') {
       assert.deepEqual(sent, []);
       assert.ok(await result);
@@ -57,7 +56,7 @@ for (const row of rows) {
     if (command.startsWith('/shifts')) {
       // The page first asks whether the room has a rotation.
       sent.length = 0;
-      for (const line of ['rotation|ann|||5m|1h', `ok|oncall|${talk.schedule.shownRoom}|-`]) talk.heard(line, page.now);
+      for (const line of ['rotation|ann|||5m|1h', `ok|oncall|${talk.schedule.shownRoom}|-`]) talk.session.onLine(line, page.now);
       await new Promise(setImmediate);
     }
     assert.equal(wanted.endsWith('…') ? `${sent[0]?.slice(0, wanted.length - 1)}…` : sent[0], wanted);
@@ -72,7 +71,7 @@ for (const [command, wanted] of [
   ['/resolve #db all', 'resolve|52'],
 ]) {
   test(`${command} acts on the seen incidents of one room`, () => {
-    const { talk, sent } = openOps();
+    const { page, talk, sent } = openOps();
     for (const one of [
       { id: 51, room: '#ops' },
       { id: 52, room: '#db' },
@@ -80,16 +79,15 @@ for (const [command, wanted] of [
     ])
       talk.incidents.meet(one.id, one.room).text = 'down';
     talk.incidents.markSeen([51, 52]);
-    runCommand(talk, /** @type {Acts} */ ({}), command);
+    page.run(command);
     assert.deepEqual(sent, [wanted]);
   });
 }
 
 test('outside a room, /page takes the name of one', async () => {
-  const { talk, sent } = openOps();
-  talk.open = 'bob';
-  const acts = /** @type {Acts} */ ({ sent() {} });
-  assert.match((await runCommand(talk, acts, '/page down')) ?? '', /only in a room/);
-  runCommand(talk, acts, '/page #db @bob down');
+  const { page, talk, sent } = openOps();
+  talk.chats.open = 'bob';
+  assert.match((await page.run('/page down')) ?? '', /only in a room/);
+  page.run('/page #db @bob down');
   assert.deepEqual(sent, ['trigger|#db|bob||down']);
 });

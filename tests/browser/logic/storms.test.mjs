@@ -9,6 +9,8 @@ import { titleOfText } from '../../../crates/web/assets/features/oncall/titles.j
 import { findStorms } from '../../../crates/web/assets/features/oncall/storms.js';
 import { parseAlertLine } from '../../../crates/web/assets/store/text/alerts.js';
 
+/** @import { Item } from '../../../crates/web/assets/store/item-types.js' */
+
 /** @type {Record<string, { from: string, text: string }>} */
 const MESSAGES = {
   f: { from: 'prometheus', text: 'FIRING DiskFull' },

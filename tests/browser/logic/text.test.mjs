@@ -15,6 +15,8 @@ import { flat, shape, toPlainText } from '../../../crates/web/assets/store/text/
 import { BREAK } from '../../../crates/web/assets/connection/wire.js';
 import { pieces } from '../../../crates/web/assets/store/text/pieces.js';
 
+/** @import { Part } from '../../../crates/web/assets/store/text/text.js' */
+
 /** @typedef {Exclude<Part, string>} Made */
 
 learnEmoji(readFileSync(new URL('../../../crates/web/assets/emoji.txt', import.meta.url), 'utf8'));

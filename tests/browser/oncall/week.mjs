@@ -10,6 +10,8 @@ import { faults } from '../support/faults.mjs';
 import { closeDialog, openSettings } from '../support/menus.mjs';
 import { PASSWORD, box, button, open, order, replicas, sign, startReplicas, until, visit } from '../support/real.mjs';
 
+/** @import { Texts } from '../../../crates/web/assets/connection/wire.js' */
+
 /** @typedef {import('../support/real.mjs').Page} Page */
 /** @typedef {import('../support/real.mjs').Locator} Locator */
 /** @typedef {Awaited<ReturnType<typeof gather>>} Team */

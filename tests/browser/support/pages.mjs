@@ -3,11 +3,55 @@
 
 import { parseFinalLine } from '../../../crates/web/assets/connection/exchange.js';
 import { request } from '../../../crates/web/assets/connection/wire.js';
+import { Link } from '../../../crates/web/assets/connection/link.js';
+import { Site } from '../../../crates/web/assets/connection/site.js';
+import { Client } from '../../../crates/web/assets/shell/client.js';
+import { attachments } from '../../../crates/web/assets/features/attachments/index.js';
+import { later } from '../../../crates/web/assets/features/later/index.js';
+import { notifications } from '../../../crates/web/assets/features/notifications/index.js';
+import { passwords } from '../../../crates/web/assets/features/passwords/index.js';
+import { bindCommands } from '../../../crates/web/assets/features/feature.js';
+import { listCommands, runCommand } from '../../../crates/web/assets/shell/commands.js';
+import { COMMANDS, oncall } from '../../../crates/web/assets/features/oncall/index.js';
+import { profiles } from '../../../crates/web/assets/features/people/index.js';
+import { pins } from '../../../crates/web/assets/features/pins/index.js';
 import { Keep } from '../../../crates/web/assets/store/keep.js';
 import { Log, view } from '../../../crates/web/assets/store/log.js';
-import { Talk } from '../../../crates/web/assets/shell/talk.js';
+
+/** @import { Fields } from '../../../crates/web/assets/connection/wire.js' */
 
 /** @typedef {import('./fake.mjs').Fake} Fake */
+/** @typedef {import('../../../crates/web/assets/features/oncall/index.js').Needs} OnCallNeeds */
+/** @typedef {import('../../../crates/web/assets/features/admin/index.js').Needs} AdminNeeds */
+/** @typedef {ReturnType<typeof listParts> & OnCallNeeds & AdminNeeds} Parts */
+
+/** Returns all parts of a client side by side. Without a login, only some exist. @param {Client} client */
+function listParts(client) {
+  const { store, features } = /** @type {import('../../../crates/web/assets/shell/client.js').SignedIn} */ (client.signedIn ?? {});
+  const { session, login } = client;
+  return {
+    ...store,
+    .../** @type {ReturnType<typeof listFeatures>} */ (features && listFeatures(features)),
+    client,
+    store,
+    features,
+    session,
+    login,
+    me: login.me,
+    show: (/** @type {string} */ name) => store?.show(name),
+  };
+}
+
+/** @param {import('../../../crates/web/assets/features/feature.js').Features} features */
+const listFeatures = (features) => ({
+  ...features.get(oncall),
+  ...features.get(later),
+  ...features.get(profiles),
+  pins: features.get(pins),
+  passwords: features.get(passwords),
+  push: features.get(notifications).push,
+  pictures: features.get(attachments).pictures,
+});
 
 /** Numbers from 0 to 1 that are the same in every run. @param {number} seed */
 export function numbers(seed) {
@@ -47,63 +91,94 @@ export class Page {
   constructor(fake, name) {
     this.fake = fake;
     this.name = name;
-    /** @type {Talk} */
-    this.talk = this.reload();
+    this.reload();
   }
 
-  /** @returns {Talk} */
+  /** The last notice. */
+  problem = '';
+  /** @type {string[]} */
+  notices = [];
+  moveOn = () => false;
+  onServed = () => {};
+  leave = () => {
+    this.leaves += 1;
+    this.cut();
+  };
+  /** @type {(line: string) => unknown} */
+  write = (line) => this.connection?.write(line);
+  changed = () => {};
+  /** @type {import('../../../crates/web/assets/features/notifications/push-subscription.js').Pusher | undefined} */
+  pusher;
+  client = /** @type {Client} */ ({});
+  site = /** @type {Site} */ ({});
+  /** The parts of the present login. */
+  talk = new Proxy(/** @type {Parts} */ ({}), { get: (_, name) => listParts(this.client)[/** @type {keyof ReturnType<typeof listParts>} */ (name)] });
+
   reload() {
     this.connection?.close();
     this.connection = null;
-    const shell = {
-      write: (/** @type {string} */ line) => this.connection?.write(line),
-      changed() {},
-      leave: () => {
-        this.leaves += 1;
-        this.cut();
-      },
-      moveOn: () => false,
-      exchange: (/** @type {Fields[]} */ requests) => exchange(this.fake, requests),
-      learned: (/** @type {string[]} */ doors) => (this.doors = doors),
-      served() {},
-      ended: (/** @type {string} */ why) => Object.assign(this, { why }).cut(),
-      tell: (/** @type {{ text: string }} */ line) => this.told.push(line.text),
-      key: () => `${this.name}-${(this.keys += 1)}`,
+    this.problem = '';
+    this.site = new Site((requests) => exchange(this.fake, requests), (doors) => (this.doors = doors), () => {});
+    this.client = new Client({
+      keep: this.keep,
+      tab: this.tab,
+      site: this.site,
+      link: new Link('http://127.0.0.1', () => 0),
+      write: (line) => this.write(line),
+      changed: () => this.changed(),
+      showNotice: (text) => this.notices.push((this.problem = text)),
+      leave: () => this.leave(),
+      moveOn: () => this.moveOn(),
+      onServed: () => this.onServed(),
+      onEnded: (why) => Object.assign(this, { why }).cut(),
+      createKey: () => `${this.name}-${(this.keys += 1)}`,
+    });
+    const { host } = this.client.login;
+    const { openStore } = host;
+    host.openStore = (name) => {
+      openStore(name);
+      this.talk.features.addHooks({ onAlert: (line) => this.told.push(line.text) });
+      this.talk.push.pusher = this.pusher;
     };
-    this.talk = new Talk(this.keep, this.tab, shell);
     const ticket = this.keep.get('ticket');
     if (ticket) this.talk.login.sign('login', this.name, ticket);
     return this.talk;
   }
 
+  /** Runs a slash command. @param {string} typed @param {Partial<OnCallNeeds>} [views] stand in for those of a page */
+  run(typed, views) {
+    const needs = /** @type {OnCallNeeds} */ (/** @type {unknown} */ ({ ...listParts(this.client), showNewest() {}, ...views }));
+    return runCommand(listCommands(this.talk.store, { ...this.talk.features.commands, ...bindCommands(needs, COMMANDS) }), typed);
+  }
+
   dial() {
     this.cut();
     this.connection = this.fake.connect();
-    this.talk.up(this.now);
+    this.client.onConnected(this.now);
   }
 
   cut() {
     if (!this.connection) return;
     this.connection.close();
     this.connection = null;
-    this.talk.down();
+    this.client.onDisconnected();
   }
 
   /** Reads one line, if there is one. */
   hear() {
     if (!this.connection?.queue.length) this.connection?.release();
     const line = this.connection?.queue.shift();
-    if (line !== undefined) this.talk.heard(line, this.now);
+    if (line !== undefined) this.talk.session.onLine(line, this.now);
     return line !== undefined;
   }
 
   /** Reads all there is, and lets time pass. */
   settle() {
     for (let at = 0; at < 50; at++) {
-      if (!this.connection && this.talk.isWaiting) this.dial();
+      if (!this.connection && this.talk.client.isWaiting) this.dial();
       while (this.hear());
       this.now += 500;
-      this.talk.tick(this.now);
+      this.talk.client.tick(this.now);
     }
   }
 
@@ -121,8 +196,9 @@ export class Page {
 
   shown() {
     const { talk } = this;
-    const log = talk.log ?? new Log();
-    const items = view(log, talk.messages.listUnsent(talk.open), talk.me, talk.marks.mark, this.now);
+    if (!talk.me) return [];
+    const log = talk.logs?.shown ?? new Log();
+    const items = view(log, talk.messages.listUnsent(talk.chats.open), talk.me, talk.marks.mark, this.now);
     talk.outbox.preview(items);
     return items;
   }

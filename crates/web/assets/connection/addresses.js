@@ -13,15 +13,15 @@ export const fetchHeaders = () =>
 /**
  * Resolves with the address to hand out to others, with a final slash: the one that leads to all hosts, or else this one. While this one
  * is down, another replica that answers takes its place.
- * @param {Keep} keep
+ * @param {string[]} doors the addresses of the replicas
  */
-export async function fetchCommonAddress(keep) {
+export async function fetchCommonAddress(doors) {
   const headers = await fetchHeaders();
   if (headers.has('plainsong-files')) return `${headers.get('plainsong-common-url') ?? location.origin}/`;
   // The stored page remembers what this host has last said.
   const common = (await globalThis.caches?.match('./').catch(() => undefined))?.headers.get('plainsong-common-url');
   if (common && common !== location.origin) return `${common}/`;
-  const answers = keep.get('doors', []).map(async (/** @type {string} */ site) => ((await isAnswering(site)) ? site : Promise.reject()));
+  const answers = doors.map(async (site) => ((await isAnswering(site)) ? site : Promise.reject()));
   return `${await Promise.any(answers).catch(() => location.origin)}/`;
 }
 

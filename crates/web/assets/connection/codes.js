@@ -1,6 +1,8 @@
 // @ts-check
 // The codes of the texts by which the replica gives reasons.
 
+/** @import { Reply } from './wire.js' */
+
 /** @type {Map<string, string>} */
 let codes = new Map();
 

@@ -4,6 +4,11 @@
 
 import { read, request } from './wire.js';
 
+/** @import { Link } from './link.js' */
+/** @import { Fields, Reply } from './wire.js' */
+
+/** @typedef {(requests: Fields[]) => Promise<Reply[]>} Exchange */
+
 /** A replica has this long to accept the connection, and then to answer all requests. */
 const CONNECT_WITHIN = 5000;
 const ANSWER_WITHIN = 20_000;
@@ -48,7 +53,7 @@ function exchangeAt(address, lines) {
 /**
  * Returns the function that sends requests, and resolves with one reply for each. A request that was sent and not answered gets the
  * code `UNKNOWN`, and one that reached no replica gets `UNREACHABLE`.
- * @param {Link} link @returns {Shell['exchange']}
+ * @param {Link} link @returns {Exchange}
  */
 export function createExchange(link) {
   /** The address at which the last exchange failed. It is tried last. */

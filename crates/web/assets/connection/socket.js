@@ -1,7 +1,23 @@
 // @ts-check
-// The WebSocket to a replica. `Link` decides when to dial, ping and leave; this file does it, and passes lines to and from `Talk`.
+// The WebSocket to a replica. `Link` decides when to dial, ping and leave; this file does it, and passes the lines on.
 
 import { isAnswering } from './addresses.js';
+
+/** @import { Link } from './link.js' */
+/** @import { Session } from './session.js' */
+
+/**
+ * @typedef {object} ConnectionHost
+ * @property {() => Session} getSession
+ * @property {() => boolean} isWanted whether a replica is needed
+ * @property {() => boolean} hasAccount whether somebody is signed in, or is signing in
+ * @property {() => boolean} hasSlowRequest whether a healthy replica may take ten seconds for its next reply
+ * @property {(now: number) => void} onConnected
+ * @property {() => void} onDisconnected
+ * @property {() => void} onWoken the device has slept, and kept its connection
+ * @property {(now: number) => number} tick is called at least every few seconds, and returns how long it has nothing to do
+ * @property {() => void} changed asks for a draw
+ */
 
 /** A page that is in use hears its replica every few seconds. After a longer silence, the device has slept. */
 const SLEEP = 10_000;
@@ -27,12 +43,10 @@ export class Connection {
   /** The timer that sets `isOffline`, or 0. */
   offlineTimer = 0;
 
-  /** @param {Talk} talk @param {Link} link @param {() => void} changed @param {() => void} onTick is called at least every few seconds */
-  constructor(talk, link, changed, onTick) {
-    this.talk = talk;
+  /** @param {Link} link @param {ConnectionHost} host */
+  constructor(link, host) {
     this.link = link;
-    this.changed = changed;
-    this.onTick = onTick;
+    this.host = host;
     addEventListener('online', () => this.step());
   }
 
@@ -43,7 +57,7 @@ export class Connection {
 
   /** Whether every address has been tried in vain since the last login, and there is still no connection. */
   get isUnreachable() {
-    return !this.talk.isUp && this.link.tries > Math.max(2, this.link.doors.length);
+    return !this.host.getSession().isUp && this.link.tries > Math.max(2, this.link.doors.length);
   }
 
   /**
@@ -65,7 +79,7 @@ export class Connection {
 
   /** Opens the socket. @param {string} address */
   open(address) {
-    const { talk, link } = this;
+    const { host, link } = this;
     this.failed.add(address);
     const socket = new WebSocket(`${address.replace(/^http/, 'ws')}/lines`);
     this.socket = socket;
@@ -73,15 +87,15 @@ export class Connection {
       if (socket !== this.socket) return;
       this.failed.delete(address);
       link.came(now());
-      talk.up(now());
+      host.onConnected(now());
       this.step();
     };
     socket.onmessage = ({ data }) => {
       if (socket !== this.socket) return;
       link.came(now());
-      if (talk.isIn && Date.now() - this.heardAt > SLEEP && document.hasFocus()) talk.marks.resume();
+      if (Date.now() - this.heardAt > SLEEP && document.hasFocus()) host.onWoken();
       this.heardAt = Date.now();
-      talk.heard(data, now());
+      host.getSession().onLine(data, now());
       // The next replica is dialled without a timer, which a hidden tab would delay.
       if (!this.socket || this.isLate) this.step();
     };
@@ -95,62 +109,60 @@ export class Connection {
     const old = this.socket;
     this.socket = null;
     old?.close();
-    if (this.talk.isIn) this.lostAt = now();
+    if (this.host.getSession().isLoggedIn) this.lostAt = now();
     this.link.lost(now());
-    this.talk.down();
-    this.changed();
+    this.host.onDisconnected();
+    this.host.changed();
   }
 
-  /** Logs in or signs up on a new connection. @param {string} op @param {string} name @param {string} secret */
-  signIn(op, name, secret) {
+  /** Begins anew at once, for another login. */
+  restart() {
     // The old connection may still be revoking the previous account's ticket.
     if (this.socket) this.leave();
-    this.talk.login.sign(op, name, secret);
     this.link.due = 0;
     this.link.tries = 0;
-    this.changed();
+    this.host.changed();
   }
 
   /** Keeps `isOffline` up to date. */
   watchOffline() {
-    if (this.talk.isIn || !this.talk.login.account) {
+    if (this.host.getSession().isLoggedIn || !this.host.hasAccount()) {
       clearTimeout(this.offlineTimer);
       this.offlineTimer = 0;
-      if (this.isOffline) this.changed();
+      if (this.isOffline) this.host.changed();
       this.isOffline = false;
     } else {
       this.offlineTimer ||= window.setTimeout(() => {
         this.isOffline = true;
-        this.changed();
+        this.host.changed();
       }, OFFLINE);
     }
   }
 
   /** Does what is due, and sets a timer for the next step. */
   step() {
-    const { talk, link } = this;
+    const { host, link } = this;
     clearTimeout(this.timer);
     this.watchOffline();
-    if (!talk.isWaiting) return;
+    if (!host.isWanted()) return;
     if (this.isLate !== link.isLate(now())) {
       this.isLate = !this.isLate;
-      this.changed();
+      this.host.changed();
     }
-    link.hasSlowRequest = talk.push.isTesting;
+    link.hasSlowRequest = host.hasSlowRequest();
     const next = link.next(now());
     if (next === 'dial') this.dial();
     if (next === 'leave') this.leave();
     if (next === 'ping') {
       link.ping(now());
-      if (talk.requests.flights.length)
+      if (host.getSession().flights.length)
         fetch(`${link.door}/health`, { mode: 'no-cors' }).then(
           () => link.lives(),
           () => {},
         );
-      talk.ask(['ping'], undefined, { isQuiet: true });
+      host.getSession().ask(['ping'], undefined, { isQuiet: true });
     }
-    talk.tick(now());
-    this.onTick();
-    this.timer = window.setTimeout(() => this.step(), Math.min(link.wait(now()), talk.wait()));
+    const idle = host.tick(now());
+    this.timer = window.setTimeout(() => this.step(), Math.min(link.wait(now()), idle));
   }
 }

@@ -1,6 +1,19 @@
 // @ts-check
 // Lines of docs/reference/protocol.md, and what their codes mean to a person. Pure.
 
+/**
+ * A message. A reply that has arrived `isFolded` if only its thread shows it. A stored one `isCut` if its text may lack its end.
+ * @typedef {{ id: number, from: string, to: string, text: string, time: number, isFolded?: boolean, isCut?: boolean }} Line
+ */
+
+/** Texts by their names. @typedef {Record<string, string>} Texts */
+
+/** The fields of a request. @typedef {(string | number)[]} Fields */
+
+/** @typedef {{ data: string[][], fields?: string[], code?: string, reason?: string, isForNow?: boolean }} Reply */
+
+/** @typedef {(reply: Reply) => unknown} Done */
+
 /** The line break inside a text: one line on the wire, no escapes. */
 export const BREAK = '\u2028';
 

@@ -2,65 +2,59 @@
 // What introduces the open chat: the bar above it, and the row before its first message.
 
 import { PAGER, inside } from '../connection/wire.js';
-import { readInline } from '../store/text/inline.js';
-import { chatIcon, drawChatLabel } from '../widgets/chat-label.js';
-import { $, el, made, put, putAttribute } from '../widgets/dom.js';
+import { chatIcon, describeAccess, drawChatLabel, drawTopic } from '../widgets/chat-label.js';
+import { $, el, put, putAttribute } from '../widgets/dom.js';
+import { hasChanged } from '../store/inputs.js';
+import { EMOJI } from '../store/text/emoji.js';
 
-/** Shows a topic with its links and emoji. @param {HTMLElement} element @param {string} topic */
-export function drawTopic(element, topic) {
-  const shown = readInline(topic).map(made);
-  const text = shown.map((node) => (typeof node === 'string' ? node : node.textContent)).join('');
-  // A link that is replaced would lose the focus.
-  if (element.textContent !== text) element.replaceChildren(...shown);
+/** @import { Store } from '../store/store.js' */
+
+/** @param {Store} store */
+function describePresence({ chats: { open }, logs, me, people, presence: { here, online } }) {
+  if (open.startsWith('#')) {
+    const count = here?.people.filter((person) => person.isHere).length ?? 0;
+    return { text: `${count} online`, isOnline: count > 0 };
+  }
+  const state = `${logs.get(open)?.isUnmet(me) ? 'new account, ' : ''}${online.has(open) ? 'online' : 'offline'}`;
+  return { text: people.get(open).pausedUntil > Date.now() ? `${state} · paused` : state, isOnline: online.has(open) };
 }
 
-/** @param {Talk} talk */
-function drawStar(talk) {
-  const star = $('star');
-  const isStarred = talk.stars.all.has(talk.open);
-  star.onclick = () => talk.stars.set(talk.open, !talk.stars.all.has(talk.open));
-  putAttribute(star, 'aria-pressed', `${isStarred}`);
-  putAttribute(star, 'title', isStarred ? 'Remove the star' : 'Star this chat');
-}
-
-/** @param {Talk} talk */
-export function drawChatHeader(talk) {
-  const { open } = talk;
-  const { here, online } = talk.presence;
-  const isRoom = open.startsWith('#');
-  drawChatLabel($('title').firstChild, talk, open);
-  drawStar(talk);
-  drawTopic($('topic'), talk.chats.get(open)?.topic ?? '');
-  put($('availability'), isRoom ? '' : talk.availability.describe(open));
-  const count = here?.people.filter((person) => person.isHere).length;
-  const presence = `${talk.logs.get(open)?.isUnmet(talk.me) ? 'new account, ' : ''}${online.has(open) ? 'online' : 'offline'}`;
-  const pause = !isRoom && talk.people.get(open).pausedUntil > Date.now();
-  put($('here'), isRoom ? `${count ?? 0} online` : [presence, pause && 'paused'].filter(Boolean).join(' · '));
+/** @param {Store} store */
+export function drawChatHeader(store) {
+  const { chats, stars } = store;
+  const { open } = chats;
+  drawChatLabel($('title').firstChild, store, open);
+  const topic = chats.get(open)?.topic ?? '';
+  const isStarred = stars.all.has(open);
+  const presence = describePresence(store);
   // Without a connection, nothing is known about the others.
-  $('here').hidden = !talk.isIn || (isRoom && !here) || open === PAGER;
-  $('here').classList.toggle('online', isRoom ? Boolean(count) : online.has(open));
-  putAttribute($('message'), 'placeholder', `Message ${talk.groups.title(open)}`);
+  const showsPresence = store.session.isLoggedIn && open !== PAGER && (!open.startsWith('#') || Boolean(store.presence.here));
+  const title = store.groups.title(open);
+  if (!hasChanged($('talk'), [open, title, topic, EMOJI.size, isStarred, presence, showsPresence])) return;
+
+  $('star').onclick = () => stars.set(open, !stars.all.has(open));
+  putAttribute($('star'), 'aria-pressed', `${isStarred}`);
+  putAttribute($('star'), 'title', isStarred ? 'Remove the star' : 'Star this chat');
+  drawTopic($('topic'), topic);
+  put($('here'), presence.text);
+  $('here').hidden = !showsPresence;
+  $('here').classList.toggle('online', presence.isOnline);
+  putAttribute($('message'), 'placeholder', `Message ${title}`);
 }
 
-/** Says who can read a room. Empty until that is known. @param {Talk} talk @param {string} room */
-export function describeAccess(talk, room) {
-  if (talk.groups.has(room)) return `Only its members can read this group chat. Other clients show it as the room ${inside(room)}.`;
-  if (!talk.directory.rooms.has(room)) return '';
-  return talk.directory.isPrivate(room)
-    ? 'This room is private: only its members can find and read it.'
-    : 'This room is public: anyone on this server can join and read it.';
-}
+/** Returns a text that changes with the row before the first message. @param {Store} store */
+export const describeIntro = (store) => `${store.groups.title(store.chats.open)} ${describeAccess(store, store.chats.open)}`;
 
-/** Creates the row before the first message of the open chat. @param {Talk} talk */
-export function makeChatIntro(talk) {
-  const { open } = talk;
-  const title = talk.groups.title(open);
+/** Creates the row before the first message of the open chat. @param {Store} store */
+export function makeChatIntro(store) {
+  const { open } = store.chats;
+  const title = store.groups.title(open);
   const subject = title.startsWith('#') ? inside(title) : `your chat with ${inside(title)}`;
   const text = el(
     'div',
     {},
     el('p', { className: 'lead' }, `This is the beginning of ${subject}.`),
-    el('p', {}, describeAccess(talk, open)),
+    el('p', {}, describeAccess(store, open)),
   );
-  return el('div', { className: 'top' }, el('span', { className: 'emblem', ariaHidden: 'true' }, chatIcon(talk, open)), text);
+  return el('div', { className: 'top' }, el('span', { className: 'emblem', ariaHidden: 'true' }, chatIcon(store, open)), text);
 }

@@ -5,7 +5,6 @@ import { findCommands, runCommand } from './commands.js';
 import { pickEmoji, question } from '../widgets/dialogs.js';
 import { setUpLongText } from './long-text.js';
 import { keepPastedLinks } from './paste-links.js';
-import { confirmReach, mayReachMany, offerTeams } from './team-mentions.js';
 import { isComposing, isTouch, put } from '../widgets/dom.js';
 import { appendToDraft } from '../store/drafts.js';
 import { hashBase } from '../store/edits.js';
@@ -15,7 +14,13 @@ import { endsInCode } from '../store/text/fences.js';
 import { findTypedMention } from '../store/text/mentions.js';
 import { suggest } from '../widgets/suggestions.js';
 import { flat } from '../store/text/text.js';
-import { BREAK, mayHoldPassword } from '../connection/wire.js';
+import { BREAK, PAGER, mayHoldPassword } from '../connection/wire.js';
+
+/** @import { listCommands } from './commands.js' */
+/** @import { Item } from '../store/item-types.js' */
+/** @import { Store } from '../store/store.js' */
+/** @import { Choice } from '../store/text/emoji.js' */
+/** @import { Pane } from '../widgets/panes.js' */
 
 /** The shorter side of a tablet has so many pixels. Its bars take less of the screen than this, and a keyboard on it more. */
 const TABLET = 600;
@@ -36,7 +41,7 @@ function findWord(text, cursor) {
   return (before.match(EMOJI_BEGUN) ?? before.match(ROOM_BEGUN))?.[0] ?? findTypedMention(text, cursor);
 }
 
-/** The rooms whose names begin so, the person's own first. @param {Talk} talk @param {string} begun @returns {Choice[]} */
+/** The rooms whose names begin so, the person's own first. @param {Store} store @param {string} begun @returns {Choice[]} */
 function findRooms({ chats, directory, groups }, begun) {
   const names = [...new Set([...chats.all.keys(), ...directory.rooms.keys()])];
   return names
@@ -54,11 +59,16 @@ function hasKeys() {
 
 /**
  * `files.send` sends what was typed, with the files that wait. `remove` deletes a message after a question.
- * @param {Talk} talk @param {Pane} pane @param {Keep} tab @param {Acts} acts
- * @param {{ send(pane: Pane, typed: string, original?: number): boolean, add(pane: Pane, files: File[]): Promise<boolean> }} files
- * @param {(line: { id: number, to: string }) => Promise<boolean>} remove
+ * @param {Store} store @param {Pane} pane
+ * @param {object} shell
+ * @param {ReturnType<typeof listCommands>} shell.commands
+ * @param {{ send(pane: Pane, typed: string, original?: number): boolean, add(pane: Pane, files: File[]): Promise<boolean> }} shell.files
+ * @param {{ suggest(begun: string, show: (choices: Choice[]) => void): void, mayReachMany(text: string): boolean, confirmReach(text: string): Promise<boolean> }} shell.mentions
+ * @param {() => void} shell.onSent
+ * @param {(line: { id: number, to: string }) => Promise<boolean>} shell.remove
  */
-export function setUpMessage(talk, pane, tab, acts, files, remove) {
+export function setUpMessage(store, pane, { commands, files, mentions, onSent, remove }) {
+  const { tab } = store;
   const message = pane.part('message');
   const drawLongText = setUpLongText(pane, (added) => files.add(pane, added));
   /** The key of the pane that the field was filled for. */
@@ -70,6 +80,8 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
   /** The text whose mentions of rooms have been counted or agreed to, and whether that is under way. */
   let [counted, isCounting] = ['', false];
 
+  /** Whether the field has got another chat's draft, and is not measured yet. */
+  let isSwitching = false;
   const isInCode = () => endsInCode(message.value.slice(0, message.selectionStart));
 
   /** Puts a text into the field: by default what was typed for this chat. */
@@ -82,8 +94,8 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
 
   /** After a restore, the id may be that of another message. The text of an edit stays as a draft. */
   function dropOutdatedTask() {
-    if (reply?.cluster && reply.cluster !== talk.cluster) reply = undefined;
-    if (!edit?.cluster || edit.cluster === talk.cluster) return;
+    if (reply?.cluster && reply.cluster !== store.session.cluster) reply = undefined;
+    if (!edit?.cluster || edit.cluster === store.session.cluster) return;
     tab.set(`draft ${chat}`, appendToDraft(tab.get(`draft ${chat}`, ''), edit.text));
     edit = undefined;
   }
@@ -94,19 +106,24 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     else tab.set(`draft ${key}`, appendToDraft(tab.get(`draft ${key}`, ''), text));
   }
 
+  function update() {
+    if (chat === pane.key) return;
+    chat = pane.key;
+    [reply, edit] = [tab.get(`reply ${chat}`), tab.get(`edit ${chat}`)];
+    dropOutdatedTask();
+    isSwitching = true;
+    if (chat) fill();
+  }
+
   function draw() {
-    if (chat !== pane.key) {
-      chat = pane.key;
-      [reply, edit] = [tab.get(`reply ${chat}`), tab.get(`edit ${chat}`)];
-      dropOutdatedTask();
-      if (chat) fill();
-    }
-    put(pane.part('typing'), talk.typing.describe(chat));
+    const { open } = store.chats;
+    pane.part('say').hidden = store.directory.archived.has(open) || open === PAGER;
+    put(pane.part('typing'), store.typing.describe(chat));
     const task = edit ?? reply;
     const text =
       task &&
-      talk.logs
-        .list(talk.open)
+      store.logs
+        .list(store.chats.open)
         .map((log) => log.find(task.id))
         .find(Boolean)?.text;
     pane.part('task').hidden = !task;
@@ -116,15 +133,15 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
 
   /** @param {Item} item */
   function answer({ id, from }) {
-    reply = { id, from, cluster: talk.cluster };
+    reply = { id, from, cluster: store.session.cluster };
     end(true);
     message.focus();
   }
 
   /** @param {Partial<Item>} item */
   function correct({ id = 0, text = '', isCut }) {
-    if (isCut) return acts.fail('Only the beginning of this message is on this device. Edit it when the servers are back.');
-    if (edit?.id !== id) edit = { id, text: text.replaceAll(BREAK, '\n'), base: hashBase(text), cluster: talk.cluster };
+    if (isCut) return store.showNotice('Only the beginning of this message is on this device. Edit it when the servers are back.');
+    if (edit?.id !== id) edit = { id, text: text.replaceAll(BREAK, '\n'), base: hashBase(text), cluster: store.session.cluster };
     fill();
     message.focus();
   }
@@ -139,7 +156,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
 
   /** Saving an edit without a text offers to delete the message. @param {{ id: number }} edited */
   async function removeEdited(edited) {
-    const isRemoved = await remove({ id: edited.id, to: talk.open });
+    const isRemoved = await remove({ id: edited.id, to: store.chats.open });
     if (isRemoved && edit === edited) end();
   }
 
@@ -149,9 +166,9 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     fill('');
     const problem = await command;
     if (!problem) return;
-    acts.fail(problem);
+    store.showNotice(problem);
     // An overdue command is still in the outbox, and a second one could take effect as well.
-    const isKept = talk.outbox.refused.some(({ isOverdue, error }) => isOverdue && error === problem);
+    const isKept = store.outbox.refused.some(({ isOverdue, error }) => isOverdue && error === problem);
     if (chat === typedIn && !message.value && !edit && !isKept) fill(typed);
   }
 
@@ -160,14 +177,14 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     const [typed, typedIn] = [message.value, chat];
     const note = 'This looks like a command with a password. If it has one, others will read it.';
     const isSure = await question(edit ? 'Save this text?' : 'Send this message?', edit ? 'Save anyway' : 'Send anyway', [], note);
-    if (isSure && chat === typedIn && message.value === typed) talk.messages.confirm(typed, () => pane.part('say').requestSubmit());
+    if (isSure && chat === typedIn && message.value === typed) store.messages.confirm(typed, () => pane.part('say').requestSubmit());
   }
 
   /** What is typed during the count belongs to the next message. */
   async function askAboutReach() {
     const [typed, typedIn] = [message.value, chat];
     isCounting = true;
-    const isSure = await confirmReach(talk, typed);
+    const isSure = await mentions.confirmReach(typed);
     isCounting = false;
     if (!isSure || chat !== typedIn || edit || !message.value.startsWith(typed)) return;
     const next = message.value.slice(typed.length);
@@ -180,16 +197,16 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     event.preventDefault();
     const typed = message.value.trim();
     if (edit && !typed) return removeEdited(edit);
-    const original = reply?.id ?? (pane.isThread ? talk.threads.target : undefined);
+    const original = reply?.id ?? (pane.isThread ? store.threads.target : undefined);
     // As a reply, a question mark is a question.
-    const command = !edit && runCommand(talk, acts, typed === '?' && !original ? '/help' : typed);
+    const command = !edit && runCommand(commands, typed === '?' && !original ? '/help' : typed);
     if (command) return followCommand(command, typed);
     if (isCounting) return;
-    if (!edit && message.value !== counted && mayReachMany(talk, typed)) return askAboutReach();
-    if (talk.messages.needsConfirmation(message.value)) return askAboutPassword();
-    if (!(edit ? talk.messages.edit(edit.id, message.value, edit.base ?? '') : files.send(pane, message.value, original))) return;
+    if (!edit && message.value !== counted && mentions.mayReachMany(typed)) return askAboutReach();
+    if (store.messages.needsConfirmation(message.value)) return askAboutPassword();
+    if (!(edit ? store.messages.edit(edit.id, message.value, edit.base ?? '') : files.send(pane, message.value, original))) return;
     message.value = counted = '';
-    if (!edit) acts.sent();
+    if (!edit) onSent();
     end();
   };
   pane.part('emoji').onclick = () =>
@@ -203,7 +220,7 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
   pane.part('send').onpointerdown = (event) => event.preventDefault();
   message.oninput = (event) => {
     // A draft that is restored has not been typed just now, and a command is not a message.
-    if (!edit && (event?.isTrusted || !message.value)) talk.typing.announce(chat, /^[^/]/.test(message.value), Date.now());
+    if (!edit && (event?.isTrusted || !message.value)) store.typing.announce(chat, /^[^/]/.test(message.value), Date.now());
     const text = mayHoldPassword(message.value) ? '' : message.value;
     if (edit) edit.text = text;
     else tab.set(`draft ${chat}`, text);
@@ -211,12 +228,22 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
     drawLongText(Boolean(edit));
     message.dir = directionOf(message.value);
     pane.part('say').classList.toggle('in-code', isInCode());
+    if (!isSwitching) fitHeight();
+  };
+
+  function fitHeight() {
+    if (!message.value) return void message.style.removeProperty('height');
     // While the field is measured, the chat above it must not grow: it would scroll away from its end.
     pane.part('say').style.minHeight = `${pane.part('say').offsetHeight}px`;
     message.style.height = 'auto';
     if (message.scrollHeight) message.style.height = `${message.scrollHeight}px`;
     pane.part('say').style.minHeight = '';
-  };
+  }
+
+  function measure() {
+    if (isSwitching) fitHeight();
+    isSwitching = false;
+  }
   message.onkeydown = (event) => {
     if (isComposing(event)) return;
     if (event.key === 'Enter' && !event.shiftKey && (event.ctrlKey || event.metaKey || (hasKeys() && !isInCode()))) {
@@ -227,10 +254,10 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
       end();
     } else if (event.key === 'ArrowUp' && !message.value && !edit) {
       event.preventDefault();
-      const last = talk.messages.findLast(pane.isThread ? pane.log : undefined);
+      const last = store.messages.findLast(pane.isThread ? pane.log : undefined);
       if (last?.id) return correct(last);
       // What a replica may have stored is corrected once it has its answer.
-      if (last && !last.id && !talk.messages.takeBack(`${last.key}`)) return;
+      if (last && !last.id && !store.messages.takeBack(`${last.key}`)) return;
       fill(last?.text?.replaceAll(BREAK, '\n') ?? '');
     } else if (event.key === 'PageUp' || event.key === 'PageDown') {
       pane.part('log').scrollBy(0, (event.key === 'PageUp' ? -0.8 : 0.8) * pane.part('log').clientHeight);
@@ -240,26 +267,10 @@ export function setUpMessage(talk, pane, tab, acts, files, remove) {
   keepPastedLinks(message);
   suggest(message, findWord, (word, show) => {
     const begun = word.slice(1);
-    if (word[0] === '/') return show(edit ? [] : findCommands(word), Infinity);
+    if (word[0] === '/') return show(edit ? [] : findCommands(commands, word), Infinity);
     if (word[0] === ':') return show(findEmoji(begun));
-    if (word[0] === '#') return show(findRooms(talk, word));
-    const everybody = talk.directory.everyone.filter((name) => name.startsWith(begun));
-    /** @type {(name: string) => Choice} */
-    const toChoice = (name) =>
-      everybody.includes(name)
-        ? [`@${name}`, 'Notifies all members']
-        : [`@${name}`, talk.people.get(name).displayName, talk.availability.describe(name)];
-    // A slip must not alert the whole room: `@all` and its synonyms come last.
-    /** @type {Record<'people' | 'teams', Choice[]>} */
-    const found = { people: [], teams: [] };
-    const showFound = (/** @type {Partial<typeof found>} */ more) => {
-      Object.assign(found, more);
-      show([...found.people, ...found.teams, ...everybody.map(toChoice)]);
-    };
-    const showPeople = (/** @type {string[]} */ names) =>
-      showFound({ people: names.filter((name) => !everybody.includes(name)).map(toChoice) });
-    talk.search.people(begun, (names) => talk.availability.follow(names, showPeople));
-    offerTeams(talk, begun, (teams) => showFound({ teams }));
+    if (word[0] === '#') return show(findRooms(store, word));
+    mentions.suggest(begun, show);
   });
-  return { addDraft, answer, correct, draw };
+  return { addDraft, answer, correct, update, draw, measure };
 }

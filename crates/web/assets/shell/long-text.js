@@ -5,6 +5,8 @@ import { asText, isTooLong } from '../connection/wire.js';
 import { pieces } from '../store/text/pieces.js';
 import { put } from '../widgets/dom.js';
 
+/** @import { Pane } from '../widgets/panes.js' */
+
 /** A text with fewer characters always fits into one message. */
 const SHORT = 2000;
 

@@ -7,6 +7,8 @@ import { showForm } from '../widgets/dialogs.js';
 import { el, put } from '../widgets/dom.js';
 import { makePeoplePicker } from '../widgets/people-picker.js';
 
+/** @import { Store } from '../store/store.js' */
+
 /** Says who will be able to read the new chat. @param {string} room @param {boolean} isPrivate @param {string[]} people */
 function describe(room, isPrivate, people) {
   if (!room && people.length === 1) return `Only you and ${inside(people[0])} can read this chat.`;
@@ -16,10 +18,10 @@ function describe(room, isPrivate, people) {
 }
 
 /**
- * @param {Talk} talk @param {Acts} acts
+ * @param {Store} store @param {(name: string) => void} go
  * @param {{ name?: string, isMessage?: boolean }} start the name of the room, or whether the dialog begins with the people
  */
-export function showNewChat(talk, { fail, go }, { name = '', isMessage = false }) {
+export function showNewChat(store, go, { name = '', isMessage = false }) {
   const field = el('input', {
     id: 'newname',
     value: name.replace(/^#/, ''),
@@ -30,7 +32,7 @@ export function showNewChat(talk, { fail, go }, { name = '', isMessage = false }
   const privacy = el('input', { id: 'private', type: 'checkbox', role: 'switch' });
   const effect = el('p', { id: 'effect', className: 'hint', ariaLive: 'polite' });
   const error = el('p', { className: 'error', role: 'alert' });
-  const picker = makePeoplePicker(talk, [], draw);
+  const picker = makePeoplePicker(store, [], draw);
   let wantsPrivate = isMessage;
   privacy.setAttribute('aria-describedby', effect.id);
 
@@ -56,10 +58,10 @@ export function showNewChat(talk, { fail, go }, { name = '', isMessage = false }
     const isPrivate = privacy.checked;
     if (!typed && !people.length) return { problem: 'Type a name for the room, or choose people.' };
     if (typed && !toRoomName(typed)) return { problem: sentence('BAD_NAME') };
-    const problem = await checkAccounts(talk, people);
+    const problem = await checkAccounts(store.session, people);
     if (problem) return { problem };
-    if (typed) return createRoom(talk, toRoomName(typed), isPrivate, people);
-    return people.length > 1 ? openGroup(talk, people) : { name: people[0], problem };
+    if (typed) return createRoom(store, toRoomName(typed), isPrivate, people);
+    return people.length > 1 ? openGroup(store, people) : { name: people[0], problem };
   }
 
   field.oninput = draw;
@@ -79,7 +81,7 @@ export function showNewChat(talk, { fail, go }, { name = '', isMessage = false }
     const isAwaited = dialog.open;
     dialog.close();
     if (isAwaited) go(created);
-    fail(problem);
+    store.showNotice(problem);
   };
   picker.draw();
   (isMessage ? picker.field : field).focus();

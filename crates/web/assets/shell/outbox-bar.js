@@ -7,22 +7,25 @@ import { labelRetry } from '../store/action-limits.js';
 import { copyButton } from '../widgets/copy-button.js';
 import { $, all, button, counting, el, put, said, sync } from '../widgets/dom.js';
 
+/** @import { Action } from '../store/action-types.js' */
+/** @import { Store } from '../store/store.js' */
+
 /** Each list shows this many actions. The others move up as these go. */
 const SHOWN_MAX = 50;
 
 /**
  * Returns the function that draws the bar.
- * @param {Pick<Talk, 'chats' | 'groups' | 'outbox'>} talk @param {Pick<Acts, 'changed' | 'moveToDraft' | 'showNotice'>} acts
+ * @param {Pick<Store, 'changed' | 'chats' | 'groups' | 'outbox' | 'showNotice'>} store @param {(action: Action) => void} moveToDraft
  * @param {(action: Action) => boolean} isInSight whether a pane shows the action itself
  */
-export function setUpOutboxBar(talk, { changed, moveToDraft, showNotice }, isInSight) {
-  const { outbox } = talk;
+export function setUpOutboxBar(store, moveToDraft, isInSight) {
+  const { changed, outbox, showNotice } = store;
   $('waitingactions').addEventListener('toggle', changed);
 
   /** @param {Action} action */
   function describe(action) {
     const what = outbox.kindOf(action).describe(action);
-    return action.chat ? `${inside(talk.groups.title(action.chat))}: ${what}` : what;
+    return action.chat ? `${inside(store.groups.title(action.chat))}: ${what}` : what;
   }
 
   /** @param {Action} action */
@@ -42,7 +45,7 @@ export function setUpOutboxBar(talk, { changed, moveToDraft, showNotice }, isInS
     if (all('dialog[open]').length) showNotice(reason);
     const buttons = [
       outbox.isOutdated(action) || action.isFinal ? '' : button(labelRetry(action), { onclick: () => outbox.retry(key) }),
-      text && (talk.chats.get(chat) ? makeDraftButton(action) : copyButton(toPlainText(action), 'Copy the text')),
+      text && (store.chats.get(chat) ? makeDraftButton(action) : copyButton(toPlainText(action), 'Copy the text')),
       button('Discard', { onclick: () => outbox.discard(key) }),
     ];
     const summary = el('p', { role: 'alert' }, el('b', {}, `${describe(action)}.`), ' ', el('span', {}, reason));
@@ -61,7 +64,7 @@ export function setUpOutboxBar(talk, { changed, moveToDraft, showNotice }, isInS
     // A row is made again when its reason or its buttons change.
     const rows = refused
       .slice(0, SHOWN_MAX)
-      .map((action) => ({ key: `${action.key} ${action.order} ${action.error} ${Boolean(talk.chats.get(action.chat))}`, action }));
+      .map((action) => ({ key: `${action.key} ${action.order} ${action.error} ${Boolean(store.chats.get(action.chat))}`, action }));
     sync($('refusedactions'), rows, ({ action }) => makeRefusedRow(action));
 
     const waiting = isOutage ? outbox.waiting : [];

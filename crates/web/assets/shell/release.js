@@ -3,6 +3,7 @@
 
 import { learnEmoji } from '../store/text/emoji.js';
 import { fetchHeaders } from '../connection/addresses.js';
+import { $ } from '../widgets/dom.js';
 
 /** The header that names the release of a file. */
 const RELEASE = 'plainsong-release';
@@ -12,16 +13,16 @@ const CHECK_AGAIN = 5000;
 
 /**
  * Returns the function that starts the checks. An upgrade ends the connection, so it is called after each login.
- * @param {Talk} talk @param {{ emojiLoaded(): void, showNewer(isNewer: boolean): void }} view
+ * @param {() => boolean} isSignedIn @param {() => void} changed
  */
-export function watchRelease(talk, view) {
+export function watchRelease(isSignedIn, changed) {
   // The query of the script's URL names the release, which lets the browser cache the table of emoji, too.
   const { search } = new URL(/** @type {HTMLScriptElement} */ (document.querySelector('script[type=module]')).src);
   // That table is the one file of its own release whose headers the page can see.
   const release = fetch(`emoji.txt${search}`)
     .then(async (answer) => {
       if (answer.ok) learnEmoji(await answer.text());
-      view.emojiLoaded();
+      changed();
       return answer.headers.get(RELEASE);
     })
     .catch(() => null);
@@ -30,8 +31,8 @@ export function watchRelease(talk, view) {
   return async function check() {
     const own = await release;
     const served = (await fetchHeaders()).get(RELEASE);
-    if (own && served) view.showNewer(own !== served);
+    if (own && served) $('newer').hidden = own === served;
     clearTimeout(timer);
-    if (talk.me) timer = window.setTimeout(check, served ? CHECK_EVERY : CHECK_AGAIN);
+    if (isSignedIn()) timer = window.setTimeout(check, served ? CHECK_EVERY : CHECK_AGAIN);
   };
 }

@@ -1,106 +1,140 @@
 // @ts-check
-// Keeps the open chat and the page's address in step, so that links, *Back* and a reload work. The open thread is part of
-// the browser's history entry, and not of the address.
+// Keeps the open chat and the page's address in step, so that links, *Back* and a reload work. The open thread is part of the browser's
+// history entry, and not of the address. So is a key, under which the reader's place is remembered.
 
 import { addressOf, messageIn, nameIn, sentence, viewIn } from '../connection/wire.js';
 
+/** @import { Goal } from './messages/list.js' */
+/** @import { Place } from '../store/places.js' */
+/** @import { Store } from '../store/store.js' */
+
+/** @typedef {ReturnType<typeof setUpRouter>} Router */
+
 /**
- * `seek` and `seekInThread` scroll to a message, and `opened` is told of each chat that is opened.
- * @param {Talk} talk @param {{ seek(id?: number): void, seekInThread(id?: number): void, opened(name: string): void }} view
+ * `seek` scrolls the chat to a goal, and is told the message that the address names. `notePlace` is called before the reader leaves.
+ * @param {Pick<Store, 'changed' | 'chats' | 'me' | 'places' | 'session' | 'show' | 'showNotice' | 'tab' | 'threads' | 'unreadMarks'>} store
+ * @param {AbortSignal} signal
+ * @param {{ notePlace(): void, seek(goal: Goal | undefined, id?: number): void, seekInThread(id?: number): void, onOpened(name: string): void }} view
  */
-export function setUpRouter(talk, view) {
+export function setUpRouter(store, signal, view) {
+  const { chats, me, places, threads } = store;
   /** The message at which the thread was opened. @type {number | undefined} */
   let threadId;
   /** The address when the last thread was opened or closed. */
   let threadAddress = '';
 
-  /** Opens a chat. The address says which one, so that *Back* and a reload work. @param {string} name @param {number} [id] */
-  function go(name, id) {
-    const isThere = name === talk.open && id === messageIn(location.hash) && !history.state?.thread;
-    if (!isThere) history.pushState({ of: talk.me }, '', addressOf(name, id));
+  /** Gives the present entry of the history its key, unless it has one. */
+  function enter() {
+    if (!history.state?.entry) history.replaceState({ ...history.state, of: me, entry: store.session.createKey() }, '');
+    places.entry = history.state.entry;
+  }
+
+  /** Opens what an address names. @param {string} address @param {object} [state] is kept in the entry of the history */
+  function visit(address, state, replacesEntry = address === location.hash && !history.state?.thread) {
+    // A question may have outlasted its login.
+    if (signal.aborted) return;
+    history[replacesEntry ? 'replaceState' : 'pushState']({ of: me, ...state }, '', address);
     route();
+  }
+
+  /** Opens a chat, perhaps at a message. @param {string} name @param {number} [id] */
+  function go(name, id) {
+    const isThere = name === chats.open && id === messageIn(location.hash) && !history.state?.thread;
+    if (isThere && !signal.aborted) route();
+    else visit(addressOf(name, id), undefined, false);
   }
 
   /** Opens the thread of a message, or closes the open one. The chat stays where it is. @param {number} [id] */
   function goToThread(id) {
-    if (id !== history.state?.thread) history.pushState({ of: talk.me, thread: id }, '');
-    showThread(id);
+    if (id !== history.state?.thread) history.pushState({ of: me, thread: id }, '');
+    openThread(id);
+  }
+
+  /** Opens a chat at a message, together with its thread. With a `reply`, *Back* leaves both. @param {string} chat @param {number} id @param {number} [reply] */
+  function showThread(chat, id, reply) {
+    if (reply) return visit(addressOf(chat, id), { thread: reply }, false);
+    go(chat, id);
+    goToThread(id);
   }
 
   /** @param {number} [id] */
-  function showThread(id) {
+  function openThread(id) {
+    enter();
     threadId = id;
     threadAddress = location.hash;
-    if (id && talk.open) talk.threads.open(id);
-    else talk.threads.close();
+    if (id && chats.open) threads.open(id);
+    else threads.close();
     view.seekInThread(id);
-  }
-
-  /** Opens a chat at the root of a thread, and the thread at a reply. *Back* leaves both. @param {string} name @param {number} root @param {number} id */
-  function goToReply(name, root, id) {
-    history.pushState({ of: talk.me, thread: id }, '', addressOf(name, root));
-    route();
   }
 
   /** The chat does not show a message that was sought, so it is gone, or is a reply in a thread. @param {number} id */
   function seekElsewhere(id) {
-    if (talk.threads.log) return;
-    talk.threads.findRoot(id, (root) => {
-      if (!root) return talk.fail(sentence('NO_SUCH_MESSAGE'));
-      history.replaceState({ of: talk.me, thread: id }, '', addressOf(talk.open, root));
-      showThread(id);
-      view.seek(root);
+    if (threads.log) return;
+    threads.findRoot(id, (root) => {
+      if (!root) return store.showNotice(sentence('NO_SUCH_MESSAGE'));
+      history.replaceState({ of: me, thread: id }, '', addressOf(chats.open, root));
+      openThread(id);
+      view.seek(root, root);
     });
   }
 
-  /** *Back* or *Forward* was used. If that only closes or opens a thread, the chat must not scroll. */
+  /** *Back*, *Forward* or a link was used. If that only closes or opens a thread, the chat must not scroll. */
   function travel() {
-    const { of, thread } = history.state ?? {};
-    if (of === talk.me && thread !== threadId && location.hash === threadAddress && nameIn(location.hash) === talk.open) showThread(thread);
-    else route();
+    const { of, thread, entry } = history.state ?? {};
+    if (entry === places.entry && nameIn(location.hash) === chats.open) return;
+    if (of === me && thread !== threadId && location.hash === threadAddress && nameIn(location.hash) === chats.open) openThread(thread);
+    else route(places.ofEntry(entry));
   }
 
-  /** A notification was tapped. Before the login is accepted, its address waits in that of the page. @param {string} address */
+  /** A notification was tapped. @param {string} address */
   function follow(address) {
-    if (!talk.me) return history.replaceState(null, '', address);
     document.querySelectorAll('dialog').forEach((dialog) => dialog.close());
     go(nameIn(address), messageIn(address));
   }
 
-  /** Opens the chat that the address names. */
-  function route() {
-    const { of = talk.me } = history.state ?? {};
-    const name = of === talk.me ? nameIn(location.hash) : '';
+  /** Chooses where a chat is shown. Without a goal, one that is opened shows its first unread message. @param {string} name @param {Place} [returnsTo] */
+  function chooseGoal(name, returnsTo) {
+    const isOpen = name === chats.open;
+    if (returnsTo !== undefined) return returnsTo ?? (isOpen ? 'end' : undefined);
+    const leftAt = isOpen || store.unreadMarks.all.has(name) ? undefined : places.ofChat(name);
+    return messageIn(location.hash) ?? leftAt ?? undefined;
+  }
+
+  /** Opens the chat that the address names. @param {Place} [returnsTo] where the reader was at this entry of the history */
+  function route(returnsTo) {
+    view.notePlace();
     // At once: the address belongs to another account.
-    if (of !== talk.me) history.replaceState(null, '', location.pathname);
-    view.seek(messageIn(location.hash));
-    if (!talk.me) return;
-    if (name !== talk.open) {
-      talk.show(name);
-      view.opened(name);
+    if ((history.state?.of ?? me) !== me) history.replaceState(null, '', location.pathname);
+    enter();
+    const name = nameIn(location.hash);
+    view.seek(chooseGoal(name, returnsTo), messageIn(location.hash));
+    if (name !== chats.open) {
+      store.show(name);
+      view.onOpened(name);
     }
-    if (history.state?.thread !== threadId || !talk.threads.log) showThread(history.state?.thread);
-    talk.shell.changed();
+    if (history.state.thread !== threadId || !threads.log) openThread(history.state.thread);
+    store.changed();
   }
 
   /** After a login, returns to the chat that was open when the account's last login in this tab ended. */
   function resume() {
-    const open = talk.tab.get('open');
-    talk.tab.set('open');
+    const open = store.tab.get('open');
+    store.tab.set('open');
     if (open && !location.hash) history.replaceState(null, '', open);
     route();
   }
 
   /** Makes the address name the open chat, which may have been deleted. *Back* must not lead the next account to it. */
   function updateAddress() {
-    const isThere = nameIn(location.hash) === talk.open;
+    const isThere = nameIn(location.hash) === chats.open;
+    if (isThere && history.state?.of === me) return;
     const isView = isThere && viewIn(location.hash).length > 0;
-    const address = isView ? location.hash : addressOf(talk.open, isThere ? messageIn(location.hash) : 0);
-    if (!isThere || history.state?.of !== talk.me) history.replaceState({ of: talk.me }, '', address);
+    history.replaceState(null, '', isView ? location.hash : addressOf(chats.open, isThere ? messageIn(location.hash) : 0));
+    enter();
   }
 
-  addEventListener('popstate', travel);
-  addEventListener('hashchange', route);
-  navigator.serviceWorker?.addEventListener('message', ({ data }) => follow(data));
-  return { go, goToThread, goToReply, seekElsewhere, follow, route, resume, updateAddress };
+  addEventListener('popstate', travel, { signal });
+  addEventListener('hashchange', travel, { signal });
+
+  return { go, visit, goToThread, showThread, seekElsewhere, follow, resume, updateAddress };
 }

@@ -4,14 +4,17 @@
 import { arrangeSections, chooseRaised } from '../store/chat-sections.js';
 import { $, all, putAttribute } from '../widgets/dom.js';
 
+/** @import { Named } from '../store/order.js' */
+/** @import { Store } from '../store/store.js' */
+
 /** No row moves to the top or back until the pointer has rested this long, because the person may be aiming at one. */
 const AIMING_TAKES = 700;
 const FOLDED_AT_FIRST = ['muted'];
 
-/** @param {Talk} talk @param {() => void} changed */
-export function setUpSections(talk, changed) {
+/** @param {Store} store @param {() => void} changed */
+export function setUpSections(store, changed) {
   /** @type {Set<string>} */
-  let folded = new Set(talk.keep.get('foldedSections', FOLDED_AT_FIRST));
+  const folded = new Set(store.keep.get('foldedSections', FOLDED_AT_FIRST));
   /** @type {Set<string>} */
   let raised = new Set();
   let aimingTimer = 0;
@@ -21,7 +24,7 @@ export function setUpSections(talk, changed) {
   for (const [id, toggle] of toggles) {
     toggle.onclick = () => {
       if (!folded.delete(id)) folded.add(id);
-      talk.keep.set('foldedSections', [...folded]);
+      store.keep.set('foldedSections', [...folded]);
       changed();
     };
   }
@@ -35,33 +38,28 @@ export function setUpSections(talk, changed) {
 
   /** Returns all chats by section. @param {Iterable<string>} counted the chats with a red count */
   function arrange(counted) {
-    if (!aimingTimer) raised = chooseRaised(counted, raised, talk.open);
-    return arrangeSections(talk, raised);
+    if (!aimingTimer) raised = chooseRaised(counted, raised, store.chats.open);
+    return arrangeSections(store, raised);
   }
 
   /**
    * Draws the heading of a section, and returns the chats to show below it. A folded one keeps only the open chat, and has a dot if it
    * hides an unread one.
-   * @template {Counted} T @param {string} id @param {T[]} chats @param {(chat: Counted) => boolean} isUnread
+   * @template {Named & { isUnread: boolean }} T @param {string} id @param {T[]} chats
    */
-  function fold(id, chats, isUnread) {
+  function fold(id, chats) {
     const toggle = toggles.get(id);
     if (!toggle) return chats;
     const isFolded = folded.has(id);
-    const hidesUnread = isFolded && chats.some((chat) => chat.name !== talk.open && isUnread(chat));
+    const hidesUnread = isFolded && chats.some((chat) => chat.name !== store.chats.open && chat.isUnread);
     putAttribute(toggle, 'aria-expanded', `${!isFolded}`);
     putAttribute(toggle, 'title', hidesUnread ? 'Has unread chats' : '');
     toggle.classList.toggle('hides-unread', hidesUnread);
-    return isFolded ? chats.filter(({ name }) => name === talk.open) : chats;
-  }
-
-  function forget() {
-    folded = new Set(talk.keep.get('foldedSections', FOLDED_AT_FIRST));
-    raised = new Set();
+    return isFolded ? chats.filter(({ name }) => name === store.chats.open) : chats;
   }
 
   /** Lists all chats from top to bottom, also those of folded sections. */
-  const listChats = () => Object.values(arrangeSections(talk, raised)).flat();
+  const listChats = () => Object.values(arrangeSections(store, raised)).flat();
 
-  return { arrange, fold, forget, listChats };
+  return { arrange, fold, folded, listChats };
 }

@@ -4,12 +4,17 @@
 import { asName } from '../connection/wire.js';
 import { fold } from '../store/names.js';
 import { formatBadge } from '../store/order.js';
-import { drawChatLabel } from '../widgets/chat-label.js';
-import { $, all, around, el, isNarrow, needsRedraw, put, sync, visible } from '../widgets/dom.js';
+import { describeChatLabel, drawChatLabel } from '../widgets/chat-label.js';
+import { $, all, around, el, isNarrow, put, putAttribute, sync, visible } from '../widgets/dom.js';
 import { showNewChat } from './new-chat.js';
 import { setUpSections } from './sidebar-sections.js';
 import { onKey, steer } from '../widgets/suggestions.js';
 import { setUpUnreadHints } from './unread-hints.js';
+import { hasChanged } from '../store/inputs.js';
+
+/** @import { Counted, Named } from '../store/order.js' */
+/** @import { Store } from '../store/store.js' */
+/** @import { Row } from '../widgets/dom.js' */
 
 /** With so few chats, the public rooms are shown at once. */
 const FEW = 5;
@@ -24,12 +29,12 @@ const BEST = 5;
 /** The room in which newcomers meet. */
 const GENERAL = '#general';
 
-/** `search` searches the messages. @param {Talk} talk @param {Acts} acts @param {(words: string) => void} search */
-export function setUpSide(talk, acts, search) {
-  const { changed, fail, go } = acts;
+/** `search` searches the messages. @param {Store} store @param {{ go(name: string): void, search(words: string): void, signal: AbortSignal }} shell */
+export function setUpSide(store, { go, search, signal }) {
+  const { changed, showNotice } = store;
   const field = $('open');
-  const sections = setUpSections(talk, changed);
-  const drawUnreadHints = setUpUnreadHints();
+  const sections = setUpSections(store, changed);
+  const drawUnreadHints = setUpUnreadHints(signal);
   /** The accounts whose names begin with what is typed. @type {string[]} */
   let people = [];
   /** The number of messages for this person in each chat. @type {Map<string, number>} */
@@ -61,10 +66,10 @@ export function setUpSide(talk, acts, search) {
     const typed = field.value;
     // What is typed before the answer comes is the next name.
     if (document.activeElement === field) field.select();
-    talk.search.find(
+    store.search.find(
       name,
       (found, problem) => {
-        if (problem) return fail(problem);
+        if (problem) return showNotice(problem);
         // An answer that comes late must not leave the chat that was opened meanwhile.
         if (own !== finds) return;
         if (field.value === typed) clear();
@@ -83,35 +88,35 @@ export function setUpSide(talk, acts, search) {
   /** Only the dialog creates a room, because it says who can read it. @param {string} name */
   function offerToCreate(name) {
     clear();
-    showNewChat(talk, acts, { name });
+    showNewChat(store, go, { name });
   }
 
   function fetchRooms() {
-    if (!talk.isIn) return;
+    if (!store.session.isLoggedIn) return;
     const isFirst = !roomsFetchedAt;
     roomsFetchedAt = Date.now();
-    talk.directory.fetchRooms(() => {
-      if ((isFirst || $('more').hidden) && talk.chats.all.size <= FEW) $('more').open = true;
+    store.directory.fetchRooms(() => {
+      if ((isFirst || $('more').hidden) && store.chats.all.size <= FEW) $('more').open = true;
     });
   }
 
   /** Fetches the rooms and the accounts when they are out of date. */
   function refresh() {
-    if (!talk.isIn || !talk.chats.isListed) return;
+    if (!store.session.isLoggedIn || !store.chats.isListed) return;
     const isInView = () => !document.hidden && $('lists').offsetParent;
     const isDue = (/** @type {number} */ at, /** @type {number} */ fresh) => !at || (Date.now() - at > fresh && isInView());
-    if (talk.directory.lacksRoom || isDue(roomsFetchedAt, ROOMS_FRESH * (1 + talk.directory.rooms.size / ROOMS_A_PAGE))) fetchRooms();
+    if (store.directory.lacksRoom || isDue(roomsFetchedAt, ROOMS_FRESH * (1 + store.directory.rooms.size / ROOMS_A_PAGE))) fetchRooms();
     if (isDue(peopleFetchedAt, PEOPLE_FRESH)) {
-      if (peopleFetchedAt) talk.directory.fetchArchived();
+      if (peopleFetchedAt) store.directory.fetchArchived();
       peopleFetchedAt = Date.now();
-      talk.directory.fetchPeople();
+      store.directory.fetchPeople();
     }
   }
 
   $('find').onsubmit = (event) => {
     event.preventDefault();
     // The lists may not have the name yet, and a whole name is meant as it is.
-    if (nameIn() && talk.state === 'connected' && !isMoved()) find(nameIn(), take);
+    if (nameIn() && store.session.isServed && !isMoved()) find(nameIn(), take);
     else if (field.value) take();
   };
   // Tab takes only names: it creates no room, and leads on to the buttons.
@@ -119,16 +124,17 @@ export function setUpSide(talk, acts, search) {
   field.oninput = () => {
     const typed = typedIn();
     people = [];
-    fail('');
+    showNotice('');
     $('lists').scrollTop = 0;
     if (typed && Date.now() - roomsFetchedAt > ROOMS_FRESH) fetchRooms();
     if (typed && !typed.startsWith('#')) {
-      talk.search.people(typed, (names) => {
+      store.search.people(typed, (names) => {
         if (typed === typedIn()) people = names;
         changed();
       });
     }
     draw();
+    measure();
   };
   field.onfocus = fetchRooms;
   field.onkeydown = ({ key }) => {
@@ -141,8 +147,8 @@ export function setUpSide(talk, acts, search) {
     search(words);
   };
   $('general').onclick = () => find(GENERAL);
-  $('newroom').onclick = $('addroom').onclick = () => showNewChat(talk, acts, {});
-  $('adddirect').onclick = () => showNewChat(talk, acts, { isMessage: true });
+  $('newroom').onclick = $('addroom').onclick = () => showNewChat(store, go, {});
+  $('adddirect').onclick = () => showNewChat(store, go, { isMessage: true });
   $('create').onclick = () => {
     const name = `${$('create').value}`;
     find(name, () => offerToCreate(name));
@@ -165,53 +171,52 @@ export function setUpSide(talk, acts, search) {
   const makeRow = ({ name }) =>
     el('li', {}, el('button', { value: name }, el('span', { className: 'label' }), ' ', el('span', { className: 'count' })));
 
-  /** @param {Row} row @param {Counted} chat @param {Map<string, number>} marked the chats that were marked as unread */
-  function updateRow({ firstChild: button }, chat, marked) {
-    const { name } = chat;
+  /** Returns all that the row of a chat shows. @param {Named & Partial<Counted>} chat @param {Map<string, number>} marked the chats that were marked as unread */
+  function describeRow({ name, unread = 0 }, marked) {
     const forMe = personal.get(name) ?? 0;
-    const sign = forMe && name.startsWith('#') && talk.alerts.level(name) !== 'all' ? '@ ' : '';
-    const unread = sign + formatBadge(forMe, chat.unread || marked.has(name));
-    const isMuted = talk.alerts.level(name) === 'nothing';
-    const isOnline = talk.presence.online.has(name);
-    const title = isOnline ? 'online' : (talk.directory.rooms.get(name)?.topic ?? '');
-    const looks = { unread, urgent: forMe, online: isOnline, muted: isMuted };
-    drawChatLabel(button.firstChild, talk, name);
-    if (!needsRedraw(button, [looks, title, name === talk.open])) return;
-    hasMoved = true;
-    for (const [look, isOn] of Object.entries(looks)) button.classList.toggle(look, Boolean(isOn));
-    button.title = title;
-    button.ariaCurrent = name === talk.open ? 'true' : null;
-    put(button.lastChild, unread);
+    const level = store.alerts.level(name);
+    const sign = forMe && name.startsWith('#') && level !== 'all' ? '@ ' : '';
+    const isOnline = store.presence.online.has(name);
+    return {
+      key: name,
+      name,
+      label: describeChatLabel(store, name),
+      badge: sign + formatBadge(forMe, unread || marked.has(name)),
+      title: isOnline ? 'online' : (store.directory.rooms.get(name)?.topic ?? ''),
+      looks: { urgent: forMe > 0, online: isOnline, muted: level === 'nothing' },
+      isOpen: name === store.chats.open,
+      isUnread: marked.has(name) || (unread > 0 && level !== 'nothing'),
+    };
   }
 
-  /** @param {string} id @param {(Named & Partial<Counted>)[]} chats */
-  function drawList(id, chats) {
-    const marked = talk.unreadMarks.all;
-    const isUnread = (/** @type {Counted} */ { name, unread }) => marked.has(name) || (unread > 0 && talk.alerts.level(name) !== 'nothing');
-    const counted = chats.map(({ name, unread = 0 }) => ({ key: name, name, unread }));
-    const shown = typedIn() ? counted : sections.fold(id, counted, isUnread);
-    hasMoved ||= shown.length !== $(id).childElementCount;
-    sync($(id), shown, makeRow, (row, chat) => updateRow(row, chat, marked));
+  /** @param {Row} row @param {ReturnType<typeof describeRow>} shown */
+  function updateRow({ firstChild: button }, shown) {
+    if (!hasChanged(button, shown)) return;
+    drawChatLabel(button.firstChild, store, shown.name);
+    for (const [look, isOn] of Object.entries({ unread: Boolean(shown.badge), ...shown.looks })) button.classList.toggle(look, isOn);
+    putAttribute(button, 'title', shown.title);
+    button.ariaCurrent = shown.isOpen ? 'true' : null;
+    put(button.lastChild, shown.badge);
   }
 
   /** Lists what matches the text in the field, the best match first. @param {string} typed */
   function listMatches(typed) {
     const small = typed.toLowerCase();
     const isLike = (/** @type {Named} */ { name }) =>
-      fold(name).includes(fold(small)) || [name, ...talk.groups.others(name)].some((one) => talk.people.matches(one, small));
+      fold(name).includes(fold(small)) || [name, ...store.groups.others(name)].some((one) => store.people.matches(one, small));
     const rank = (/** @type {Named} */ { name }) => name.length + (name.replace('#', '').startsWith(small.replace('#', '')) ? 0 : 100);
     const best = (/** @type {Named[]} */ some) => some.filter(isLike).sort((a, b) => rank(a) - rank(b));
-    const chats = [...talk.chats.all.values()];
+    const chats = [...store.chats.all.values()];
     const like = best(chats);
-    const accounts = [...new Set([...people, ...talk.directory.withoutChat])].filter(
-      (name) => !talk.chats.get(name) && talk.directory.isReachable(name),
+    const accounts = [...new Set([...people, ...store.directory.withoutChat])].filter(
+      (name) => !store.chats.get(name) && store.directory.isReachable(name),
     );
     return {
       foryou: [],
       starred: [],
       muted: [],
       rooms: like.slice(0, BEST),
-      others: best([...accounts.map((name) => ({ name })), ...talk.directory.joinable]),
+      others: best([...accounts.map((name) => ({ name })), ...store.directory.joinable]),
       people: [],
       everyone: [],
       // Unread chats are always shown, but after all that was looked for.
@@ -220,12 +225,12 @@ export function setUpSide(talk, acts, search) {
   }
 
   function listAll() {
-    const starred = talk.stars.all;
+    const starred = store.stars.all;
     // A suspended account must not show up until its state has arrived.
-    const everyone = talk.directory.withoutChat.filter((name) => talk.people.isKnown(name) && !starred.has(name));
+    const everyone = store.directory.withoutChat.filter((name) => store.people.isKnown(name) && !starred.has(name));
     return {
       ...sections.arrange(personal.keys()),
-      others: talk.directory.joinable.filter(({ name }) => !talk.directory.archived.has(name)),
+      others: store.directory.joinable.filter(({ name }) => !store.directory.archived.has(name)),
       everyone: everyone.map((name) => ({ name })),
       rest: [],
     };
@@ -233,11 +238,26 @@ export function setUpSide(talk, acts, search) {
 
   function draw() {
     const typed = typedIn();
-    personal = talk.alerts.counts(true);
-    const lists = typed ? listMatches(typed) : listAll();
+    personal = store.alerts.counts(true);
+    const marked = store.unreadMarks.all;
+    const sorted = Object.entries(typed ? listMatches(typed) : listAll());
+    const lists = Object.fromEntries(sorted.map(([id, chats]) => [id, chats.map((chat) => describeRow(chat, marked))]));
+    const inputs = [
+      lists,
+      field.value,
+      sections.folded,
+      isNarrow(),
+      store.directory.rooms.has(GENERAL),
+      describeChatLabel(store, store.me),
+    ];
+    const elsewhere = [...personal].reduce((sum, [name, count]) => sum + (name === store.chats.open ? 0 : count), 0);
+    $('waiting').classList.toggle('urgent', elsewhere > 0);
+    put($('waiting'), formatBadge(elsewhere, store.chats.unread(true)));
+    if (!hasChanged($('side'), inputs)) return;
+    hasMoved = true;
     $('side').classList.toggle('filtering', Boolean(typed));
     const focused = all('#lists li :focus')[0];
-    for (const [id, chats] of Object.entries(lists)) drawList(id, chats);
+    for (const [id, chats] of Object.entries(lists)) sync($(id), typed ? chats : sections.fold(id, chats), makeRow, updateRow);
     // A chat that has moved to another section keeps the focus.
     if (focused?.isConnected === false)
       all('#lists li button')
@@ -258,22 +278,15 @@ export function setUpSide(talk, acts, search) {
     $('create').value = room;
     put($('create').lastChild, `Create ${room}`);
     mark();
-    const hasRooms = [...talk.chats.all.keys()].some((name) => name.startsWith('#'));
-    $('general').hidden = talk.chats.all.has(GENERAL) || (hasRooms && !talk.directory.rooms.has(GENERAL));
-    const elsewhere = [...personal].reduce((sum, [name, count]) => sum + (name === talk.open ? 0 : count), 0);
-    $('waiting').classList.toggle('urgent', elsewhere > 0);
-    put($('waiting'), formatBadge(elsewhere, talk.chats.unread(true)));
-    if (talk.me) drawChatLabel($('me').firstChild, talk, talk.me);
-    if (hasMoved || typed) drawUnreadHints();
-    hasMoved = Boolean(typed);
+    const hasRooms = [...store.chats.all.keys()].some((name) => name.startsWith('#'));
+    $('general').hidden = store.chats.all.has(GENERAL) || (hasRooms && !store.directory.rooms.has(GENERAL));
+    drawChatLabel($('me').firstChild, store, store.me);
   }
 
-  /** Nothing of it is for the next person. */
-  function forget() {
-    people = [];
-    sections.forget();
-    roomsFetchedAt = 0;
-    peopleFetchedAt = 0;
+  function measure() {
+    if (hasMoved) drawUnreadHints();
+    hasMoved = false;
   }
-  return { draw, tick: refresh, find, forget, listChats: sections.listChats };
+
+  return { draw, measure, tick: refresh, find, listChats: sections.listChats };
 }

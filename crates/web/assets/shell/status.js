@@ -3,18 +3,21 @@
 
 import { $, put, putAttribute } from '../widgets/dom.js';
 
+/** @import { Session } from '../connection/session.js' */
+/** @import { Connection } from '../connection/socket.js' */
+
 /** A connection that comes back within this time is not reported. */
 const BLINK = 400;
 
 const OFFLINE = 'You are offline. Reconnecting… New messages will be sent and received when the connection is back.';
 
-/** @param {Talk} talk @param {Connection} connection @param {() => void} changed asks for a redraw */
-export function drawStatus(talk, connection, changed) {
+/** @param {Session} session @param {Connection} connection @param {() => void} changed asks for a redraw */
+export function drawStatus(session, connection, changed) {
   const now = performance.now();
-  const banner = talk.hasQuorum ? (connection.isOffline ? OFFLINE : '') : talk.state;
+  const banner = session.hasQuorum ? (connection.isOffline ? OFFLINE : '') : session.state;
   $('offline').hidden = !banner;
   put($('offline'), banner);
-  const state = banner ? 'offline' : connection.link.isLate(now) ? 'no answer yet' : talk.state;
+  const state = banner ? 'offline' : connection.link.isLate(now) ? 'no answer yet' : session.state;
   if (state === 'connecting' && now - connection.lostAt < BLINK) {
     setTimeout(changed, BLINK);
     return;

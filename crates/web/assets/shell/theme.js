@@ -1,7 +1,9 @@
 // @ts-check
 // Light and dark mode. The client follows the system until the switch is used, and again once the switch agrees with the system.
 
-import { $, putAttribute } from '../widgets/dom.js';
+import { $, around, putAttribute } from '../widgets/dom.js';
+
+/** @import { Keep } from '../store/keep.js' */
 
 /** Returns the function that applies the theme. @param {Keep} keep @param {() => void} changed asks for a redraw */
 export function setUpTheme(keep, changed) {
@@ -10,11 +12,13 @@ export function setUpTheme(keep, changed) {
   const isDark = () => keep.get('theme', systemTheme()) === 'dark';
 
   system.addEventListener('change', changed);
-  $('dark').onclick = () => {
+  // The switch is made anew for each login.
+  addEventListener('click', (event) => {
+    if (!around(event, '#dark')) return;
     const theme = isDark() ? 'light' : 'dark';
     keep.set('theme', theme === systemTheme() ? undefined : theme);
     changed();
-  };
+  });
 
   return function draw() {
     document.documentElement.classList.toggle('dark', isDark());

@@ -2,10 +2,12 @@
 // Keeps unread chats in sight. Those with red counts stay at the top of the sidebar while it scrolls, unless they would fill half of it.
 // Buttons at its edges point to any others that are out of view.
 
-import { $, all, put } from '../widgets/dom.js';
+import { $, all, put, watchSizes } from '../widgets/dom.js';
 
-/** Returns the function that draws the buttons. */
-export function setUpUnreadHints() {
+/** @import { Row } from '../widgets/dom.js' */
+
+/** Returns the function that draws the buttons. @param {AbortSignal} signal */
+export function setUpUnreadHints(signal) {
   const lists = $('lists');
   const first = $('first');
   let pinnedHeight = 0;
@@ -33,13 +35,13 @@ export function setUpUnreadHints() {
     drawHint($('below'), below, '↓');
   }
 
-  const sizes = new ResizeObserver(() => {
+  function onResize() {
     pinnedHeight = first.offsetHeight <= lists.clientHeight / 2 ? first.offsetHeight : 0;
     first.classList.toggle('pinned', pinnedHeight > 0);
     $('listframe').style.setProperty('--pinned', `${pinnedHeight}px`);
     draw();
-  });
-  for (const element of [lists, first, $('more')]) sizes.observe(element);
+  }
+  watchSizes([lists, first, $('more')], onResize, signal);
   lists.onscroll = draw;
   return draw;
 }

@@ -1,6 +1,8 @@
 // @ts-check
 // How long an action may wait in the outbox. After its *limit* it is *overdue*, and is sent only if the person confirms it. Pure.
 
+/** @import { Action, ActionLimit, ActionReply } from './action-types.js' */
+
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;

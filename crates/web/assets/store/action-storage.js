@@ -2,6 +2,9 @@
 // The actions of the outbox in the storage that all tabs share. Each has an item of its own, so that tabs never overwrite each other's.
 // An action holds no text of other people, so it can outlast a lost login. Pure.
 
+/** @import { Action, NewAction } from './action-types.js' */
+/** @import { Keep } from './keep.js' */
+
 const PREFIX = 'outbox ';
 /** A tab of 0.10.0 leaves an action alone if its stored kind begins with this. */
 const CHECKED = 'checked ';

@@ -6,6 +6,25 @@ import { PAGER, message } from '../connection/wire.js';
 import { mayMentionOwnTeam } from './team-mentions.js';
 import { EVERYONE, mayMention } from './text/mentions.js';
 
+/** @import { Line } from '../connection/wire.js' */
+/** @import { Store } from './store.js' */
+
+/**
+ * A mention or a followed reply, with a shortened text. `subject` is the text of its `root`, and `wasNew` its state when it was fetched.
+ * @typedef {Line & { chat: string, isMention: boolean, wasNew: boolean, root: number, subject?: string }} ActivityItem
+ */
+
+/**
+ * A row shows its newest item. `ids` has all of them, the newest first. The row of a chat has none, but the `count` of its unread
+ * messages.
+ * @typedef {ActivityItem & { key: string, ids: number[], count?: number }} ActivityRow
+ */
+
+/**
+ * A chat with `count` unread messages that alert. `id` is its newest one, and `line` the newest that has been fetched.
+ * @typedef {{ chat: string, id: number, count: number, line?: Line }} WaitingChat
+ */
+
 /** The most items in one answer, and the most ids in one `seen`. */
 const ITEMS_MAX = 1000;
 const SEEN_MAX = 100;
@@ -45,9 +64,9 @@ export class Activity {
   /** For the open view, whether a mention that no longer names this person was edited. @type {Map<number, boolean>} */
   edited = new Map();
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'alerts' | 'changed' | 'chats' | 'logs' | 'marks' | 'me' | 'session' | 'threads'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /** Events may have been missed. */
@@ -59,7 +78,7 @@ export class Activity {
   /** Fetches the new items after an id. */
   refresh(after = 0) {
     this.staleAfter = Math.min(this.staleAfter, after);
-    if (this.isFetching || this.staleAfter === Infinity || !this.talk.isIn) return;
+    if (this.isFetching || this.staleAfter === Infinity || !this.store.session.isLoggedIn) return;
     this.isFetching = true;
     this.fetchUnseen(this.staleAfter, `>${this.staleAfter}`, [], ANSWERS_MAX);
     this.staleAfter = Infinity;
@@ -67,11 +86,11 @@ export class Activity {
 
   /** @param {number} after @param {string} position @param {ActivityItem[]} earlier the items of earlier answers @param {number} answersLeft */
   fetchUnseen(after, position, earlier, answersLeft) {
-    const { talk } = this;
-    talk.ask(['activity', position, ITEMS_MAX, 'new'], ({ data, fields = [] }) => {
+    const { store } = this;
+    store.session.ask(['activity', position, ITEMS_MAX, 'new'], ({ data, fields = [] }) => {
       const found = [...earlier, ...this.readItems(data)];
       if (fields[3] && answersLeft > 1) return this.fetchUnseen(after, fields[3], found, answersLeft - 1);
-      const erased = new Set(talk.logs.erased);
+      const erased = new Set(store.logs.erased);
       const items = found.filter(({ id }) => !this.seen.has(id) && !erased.has(id));
       this.isPartial = Boolean(fields[3]) || (after > 0 && this.isPartial);
       Object.assign(this, { isFetching: false, isKnown: true });
@@ -79,7 +98,7 @@ export class Activity {
       for (const id of this.unseen.keys()) if (id > after) this.unseen.delete(id);
       for (const item of items) for (const all of [this.unseen, this.listed]) all?.set(item.id, item);
       // A room has one notification, which shows its newest item.
-      for (const item of new Map(arrived.reverse().map((one) => [one.chat, one])).values()) talk.alerts.announce(item);
+      for (const item of new Map(arrived.reverse().map((one) => [one.chat, one])).values()) store.alerts.announce(item);
       this.refresh(Infinity);
       this.findTopLevelReplies();
     });
@@ -89,22 +108,22 @@ export class Activity {
   fetchDirectMention(id) {
     const { listed } = this;
     if (!listed) return;
-    this.talk.ask(['activity', id + 1, 1], ({ data }) => {
+    this.store.session.ask(['activity', id + 1, 1], ({ data }) => {
       for (const item of this.readItems(data)) if (!listed.has(item.id)) listed.set(item.id, item);
     });
   }
 
   /** Finds out, one room at a time, which new replies were broadcast or stand for a deleted root. */
   findTopLevelReplies() {
-    const { talk, topLevel, unseen } = this;
-    if (this.isSortingReplies || !talk.isIn) return;
+    const { store, topLevel, unseen } = this;
+    if (this.isSortingReplies || !store.session.isLoggedIn) return;
     for (const id of topLevel.keys()) if (!unseen.has(id)) topLevel.delete(id);
-    const unknown = [...unseen.values()].filter(({ id, chat, root }) => root && !topLevel.has(id) && talk.alerts.level(chat) === 'all');
+    const unknown = [...unseen.values()].filter(({ id, chat, root }) => root && !topLevel.has(id) && store.alerts.level(chat) === 'all');
     if (!unknown.length) return;
     const { chat } = unknown[0];
     const ids = unknown.flatMap((item) => (item.chat === chat ? item.id : [])).sort((a, b) => a - b);
     this.isSortingReplies = true;
-    talk.ask(['toplevel', chat, `>${ids[0] - 1}`, Math.min(TOP_LEVEL_PAGE, ids.length)], ({ data, fields = [] }) => {
+    store.session.ask(['toplevel', chat, `>${ids[0] - 1}`, Math.min(TOP_LEVEL_PAGE, ids.length)], ({ data, fields = [] }) => {
       const found = new Set(data.map((line) => message(line).id));
       const end = Number(fields[3]) || Infinity;
       for (const id of ids) if (id <= end) topLevel.set(id, found.has(id));
@@ -115,18 +134,18 @@ export class Activity {
 
   /** Lists the new items of a room that are also among its unread messages. @param {string} chat */
   listUnread(chat) {
-    const read = this.talk.chats.get(chat)?.read ?? 0;
+    const read = this.store.chats.get(chat)?.read ?? 0;
     return [...this.unseen.values()].filter((item) => item.chat === chat && item.id > read && (!item.root || this.topLevel.get(item.id)));
   }
 
   /** Whether a mention was edited, and does not name this person now. If that is not known, it asks. @param {ActivityItem} item */
   isMentionEdited({ id, chat, from, text }) {
-    const { talk } = this;
-    if (from === PAGER || [talk.me, ...EVERYONE].some((name) => mayMention(text, name)) || mayMentionOwnTeam(talk, text)) return false;
+    const { store } = this;
+    if (from === PAGER || [store.me, ...EVERYONE].some((name) => mayMention(text, name)) || mayMentionOwnTeam(store, text)) return false;
     // The name may be in the part of the text that an item leaves out. An edited message comes with an event.
-    if (!this.edited.has(id) && talk.isIn) {
+    if (!this.edited.has(id) && store.session.isLoggedIn) {
       this.edited.set(id, false);
-      talk.ask(['history', chat, id + 1, 1], undefined, { lost: () => this.edited.delete(id) });
+      store.session.ask(['history', chat, id + 1, 1], undefined, { lost: () => this.edited.delete(id) });
     }
     return this.edited.get(id) === true;
   }
@@ -138,7 +157,7 @@ export class Activity {
     for (const [word, id, ...fields] of lines) {
       if (word === 'activity') {
         const [chat, kind, state] = fields;
-        const to = chat.startsWith('#') ? chat : this.talk.me;
+        const to = chat.startsWith('#') ? chat : this.store.me;
         items.push({
           id: Number(id),
           chat,
@@ -157,7 +176,7 @@ export class Activity {
         items[items.length - 1].subject = fields[1];
       }
     }
-    const erased = new Set(this.talk.logs.erased);
+    const erased = new Set(this.store.logs.erased);
     for (const item of items) if (erased.has(item.root)) delete item.subject;
     return items.filter(({ id }) => !erased.has(id));
   }
@@ -174,7 +193,7 @@ export class Activity {
 
   /** Lists the chats whose red counts include more than items, each as its newest message. @returns {WaitingChat[]} */
   listChats() {
-    const { alerts, chats } = this.talk;
+    const { alerts, chats } = this.store;
     const items = this.counts();
     return [...alerts.counts(true)].flatMap(([name, count]) => {
       const chat = chats.get(name);
@@ -187,18 +206,18 @@ export class Activity {
 
   /** Fetches the newest message of a chat, unless it is known. @param {string} chat @param {number} id */
   fetchPreview(chat, id) {
-    const { talk } = this;
-    if (this.previews.get(chat)?.newest === id || !talk.isIn) return;
+    const { store } = this;
+    if (this.previews.get(chat)?.newest === id || !store.session.isLoggedIn) return;
     const preview = { newest: id, line: this.previews.get(chat)?.line };
     this.previews.set(chat, preview);
-    talk.ask([talk.threads.folds(chat) ? 'toplevel' : 'history', chat, id + 1, 1], ({ data }) => {
-      preview.line = data.map(message).find((found) => !talk.logs.erased.includes(found.id));
+    store.session.ask([store.threads.folds(chat) ? 'toplevel' : 'history', chat, id + 1, 1], ({ data }) => {
+      preview.line = data.map(message).find((found) => !store.logs.erased.includes(found.id));
     });
   }
 
   /** Marks these rows of the view as read, and nothing that they do not stand for. @param {ActivityRow[]} rows */
   dismiss(rows) {
-    const { chats, marks, threads } = this.talk;
+    const { chats, marks, threads } = this.store;
     const ids = rows.flatMap((row) => this.listNew(row));
     for (const { chat, id, count } of rows) if (count) marks.send(threads.folds(chat) ? 'skim' : 'read', chat, id);
     // A room whose unread messages are all replies in these rows has no row of its own.
@@ -216,10 +235,10 @@ export class Activity {
 
   /** Fetches the next page of the view. Returns whether it has asked for one. */
   fetchOlder() {
-    const { talk, listed, next } = this;
-    if (!listed || !next || this.isPaging || !talk.isIn) return false;
+    const { store, listed, next } = this;
+    if (!listed || !next || this.isPaging || !store.session.isLoggedIn) return false;
     this.isPaging = true;
-    talk.ask(['activity', next === Infinity ? '' : next, PAGE], ({ data, fields = [] }) => {
+    store.session.ask(['activity', next === Infinity ? '' : next, PAGE], ({ data, fields = [] }) => {
       if (listed !== this.listed) return;
       Object.assign(this, { isPaging: false, next: Number(fields[3] ?? 0) });
       for (const item of this.readItems(data)) if (!listed.has(item.id)) listed.set(item.id, item);
@@ -229,7 +248,7 @@ export class Activity {
 
   /** @param {ActivityItem} item */
   isNew(item) {
-    return item.chat.startsWith('#') ? this.unseen.has(item.id) : item.wasNew && !this.talk.chats.isRead(item);
+    return item.chat.startsWith('#') ? this.unseen.has(item.id) : item.wasNew && !this.store.chats.isRead(item);
   }
 
   /** The number of new items in each room that has some. */
@@ -254,7 +273,7 @@ export class Activity {
     this.unsent.push(...ids);
     this.forget(ids);
     this.sendSeen();
-    this.talk.shell.changed();
+    this.store.changed();
   }
 
   /** These items are not new any more. @param {number[]} ids */
@@ -264,9 +283,9 @@ export class Activity {
   }
 
   sendSeen() {
-    while (this.talk.isIn && this.unsent.length) {
+    while (this.store.session.isLoggedIn && this.unsent.length) {
       const ids = this.unsent.splice(0, SEEN_MAX);
-      this.talk.ask(['seen', ids.join(',')], undefined, { lost: () => this.unsent.push(...ids) });
+      this.store.session.ask(['seen', ids.join(',')], undefined, { lost: () => this.unsent.push(...ids) });
     }
   }
 

@@ -3,6 +3,9 @@
 
 import { chatOf, message } from '../connection/wire.js';
 
+/** @import { Done, Line } from '../connection/wire.js' */
+/** @import { Store } from './store.js' */
+
 export class Alerts {
   /** Which messages of a chat alert, where it is not the default. @type {Map<string, string>} */
   levels = new Map();
@@ -24,9 +27,9 @@ export class Alerts {
   covered = new Set();
   isKnown = false;
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'activity' | 'blocks' | 'chats' | 'groups' | 'keep' | 'logs' | 'me' | 'notify' | 'outbox' | 'profile' | 'session' | 'threads'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /** `all`, `mentioned` or `nothing`. @param {string} name */
@@ -41,20 +44,20 @@ export class Alerts {
 
   /** @param {string} name @param {string} level */
   setLevel(name, level) {
-    const { talk } = this;
+    const { store } = this;
     this.levels.set(name, level);
     // Earlier releases of the page stored this in the browser.
-    const old = talk.keep.get('muted', []).filter((/** @type {string} */ other) => other !== name);
-    talk.keep.set('muted', old.length ? old : undefined);
-    talk.outbox.add({ kind: 'level', chat: name, value: level });
+    const old = store.keep.get('muted', []).filter((/** @type {string} */ other) => other !== name);
+    store.keep.set('muted', old.length ? old : undefined);
+    store.outbox.add({ kind: 'level', chat: name, value: level });
   }
 
   /** Fetches the levels. */
   fetchLevels() {
-    const { talk } = this;
-    const { listed } = talk.chats;
+    const { store } = this;
+    const { listed } = store.chats;
     // Whatever changes the default levels can also change the group chats.
-    talk.groups.isStale = true;
+    store.groups.isStale = true;
     this.count(({ data, code }) => {
       this.isKnown = true;
       if (code) return;
@@ -63,10 +66,12 @@ export class Alerts {
       this.undecided.clear();
       this.covered = listed;
       waiting.forEach((line) => this.call(line));
-      talk.keep.get('muted', []).forEach((/** @type {string} */ name) => this.setLevel(name, 'nothing'));
-      for (const [, name, , , id] of data.filter((line) => Number(line[3]) && !talk.threads.folds(line[1]))) {
+      store.keep.get('muted', []).forEach((/** @type {string} */ name) => this.setLevel(name, 'nothing'));
+      for (const [, name, , , id] of data.filter((line) => Number(line[3]) && !store.threads.folds(line[1]))) {
         // It may have come while no page was connected.
-        talk.ask(['history', name, `>${Number(id) - 1}`, 1], (reply) => reply.data.map(message).forEach((line) => this.call(line)));
+        store.session.ask(['history', name, `>${Number(id) - 1}`, 1], (reply) =>
+          reply.data.map(message).forEach((line) => this.call(line)),
+        );
       }
     });
   }
@@ -74,7 +79,7 @@ export class Alerts {
   /** Asks how many unread mentions each chat has. @param {Done} [done] */
   count(done) {
     const known = [...this.since.keys()];
-    this.talk.ask(['notify'], (reply) => {
+    this.store.session.ask(['notify'], (reply) => {
       if (!reply.code) known.forEach((id) => this.since.delete(id));
       this.counted = new Map(reply.data.map(([, name, , count, id]) => [name, { count: Number(count), newest: Number(id) }]));
       done?.(reply);
@@ -83,7 +88,7 @@ export class Alerts {
 
   /** The unread mentions of each chat that has some. */
   unreadMentions() {
-    const isUnread = (/** @type {string} */ name, /** @type {number} */ id) => id > (this.talk.chats.get(name)?.read ?? Infinity);
+    const isUnread = (/** @type {string} */ name, /** @type {number} */ id) => id > (this.store.chats.get(name)?.read ?? Infinity);
     const all = new Map([...this.counted].filter(([name, { newest }]) => isUnread(name, newest)).map(([name, { count }]) => [name, count]));
     for (const [id, name] of this.since) {
       if (!isUnread(name, id)) this.since.delete(id);
@@ -94,7 +99,7 @@ export class Alerts {
 
   /** The number of mentions and followed replies in each chat that the person has not seen. */
   itemCounts() {
-    const { activity, threads } = this.talk;
+    const { activity, threads } = this.store;
     return new Map([...[...this.unreadMentions()].filter(([name]) => !threads.folds(name) || activity.isPartial), ...activity.counts()]);
   }
 
@@ -107,9 +112,9 @@ export class Alerts {
     const items = this.itemCounts();
     /** @type {Map<string, number>} */
     const counts = new Map();
-    for (const { name, unread } of this.talk.chats.all.values()) {
+    for (const { name, unread } of this.store.chats.all.values()) {
       const forMe = items.get(name) ?? 0;
-      const alsoUnread = forMe && this.talk.threads.folds(name) ? this.talk.activity.listUnread(name).length : forMe;
+      const alsoUnread = forMe && this.store.threads.folds(name) ? this.store.activity.listUnread(name).length : forMe;
       const count = this.level(name) === 'all' ? Math.max(forMe, unread + forMe - alsoUnread) : forMe;
       if (count && (withMuted || this.level(name) !== 'nothing')) counts.set(name, count);
     }
@@ -123,45 +128,46 @@ export class Alerts {
 
   /** A line that is for this person stands out in the list of chats, and is told once. @param {Line} line */
   call(line) {
-    const { talk } = this;
-    const name = chatOf(line, talk.me);
-    if (this.mentions.has(line.id) && talk.threads.folds(name)) return talk.activity.refresh(line.id - 1);
-    if (this.mentions.has(line.id)) talk.activity.fetchDirectMention(line.id);
-    if (line.from === talk.me || talk.chats.isRead(line)) return;
+    const { store } = this;
+    const name = chatOf(line, store.me);
+    if (this.mentions.has(line.id) && store.threads.folds(name)) return store.activity.refresh(line.id - 1);
+    if (this.mentions.has(line.id)) store.activity.fetchDirectMention(line.id);
+    if (line.from === store.me || store.chats.isRead(line)) return;
     const isCall = this.mentions.has(line.id);
     if (!isCall && this.level(name) !== 'all') {
       if (name.startsWith('#') && !this.covered.has(name)) this.undecided.set(name, line);
       return;
     }
-    talk.blocks.unlessBlocked(line, isCall, () => this.alert(line, isCall));
+    store.blocks.unlessBlocked(line, isCall, () => this.alert(line, isCall));
   }
 
   /** Marks the chat of a message that alerts, and shows a notification. @param {Line} line @param {boolean} isCall */
   alert(line, isCall) {
-    const { talk } = this;
-    const name = chatOf(line, talk.me);
-    if (!talk.chats.get(name)) return;
+    const { store } = this;
+    const name = chatOf(line, store.me);
+    if (!store.chats.get(name)) return;
     if (this.mentions.has(line.id)) this.since.set(line.id, name);
     if (isCall || this.level(name) === 'all') this.announce(line);
   }
 
   /** Shows a notification, unless the chat is muted. @param {Line} line */
   announce(line) {
-    const { talk } = this;
-    const name = chatOf(line, talk.me);
+    const { store } = this;
+    const name = chatOf(line, store.me);
     // What was there before the page was opened is counted, and not told. After a login, messages can come twice.
     if (this.level(name) === 'nothing' || line.id <= this.floor || this.told.has(line.id)) return;
     this.told.add(line.id);
-    if (talk.profile.isPaused()) this.held.set(name, line);
-    else talk.shell.tell(line);
+    if (store.profile.isPaused()) this.held.set(name, line);
+    else store.notify('onAlert', line);
   }
 
   /** When a pause has ended, notifies about the messages that it held back and that are still unread. */
   tick() {
-    const { chats, logs, profile, shell } = this.talk;
+    const { chats, logs, profile, notify } = this.store;
     if (!this.held.size || profile.isPaused()) return;
     for (const [name, line] of this.held) {
-      if (chats.get(name) && !chats.isRead(line) && !logs.erased.includes(line.id) && this.level(name) !== 'nothing') shell.tell(line);
+      if (chats.get(name) && !chats.isRead(line) && !logs.erased.includes(line.id) && this.level(name) !== 'nothing')
+        notify('onAlert', line);
     }
     this.held.clear();
   }

@@ -1,6 +1,9 @@
 // @ts-check
 // The accounts that this person has blocked. Their messages in a shared room are shown, but do not alert. Pure.
 
+/** @import { Line } from '../connection/wire.js' */
+/** @import { Store } from './store.js' */
+
 /** No event reports a block from another device. So the list is fetched for each mention, and this often for other messages. */
 const FRESH_FOR = 10_000;
 
@@ -11,16 +14,16 @@ export class Blocks {
   /** What runs when the list has arrived. @type {(() => void)[]} */
   waiting = [];
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'activity' | 'session'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /** Stores the answer to the request `block`. @param {string[][]} data */
   learn(data) {
     this.names = new Set(data.map(([, name]) => name));
-    this.fetchedAt = this.talk.now;
-    if (this.names.size) this.talk.activity.drop(({ from }) => this.names.has(from));
+    this.fetchedAt = this.store.session.now;
+    if (this.names.size) this.store.activity.drop(({ from }) => this.names.has(from));
   }
 
   /**
@@ -33,12 +36,12 @@ export class Blocks {
     const decide = () => {
       if (!isRoom || !this.names.has(from)) alert();
     };
-    const needsList = isRoom && (isMention || this.talk.now - this.fetchedAt >= FRESH_FOR);
+    const needsList = isRoom && (isMention || this.store.session.now - this.fetchedAt >= FRESH_FOR);
     if (!needsList && !this.waiting.length) return decide();
     this.waiting.push(decide);
     if (this.waiting.length > 1) return;
     const decideAll = () => this.waiting.splice(0).forEach((waiting) => waiting());
-    this.talk.ask(
+    this.store.session.ask(
       ['block'],
       ({ code, data }) => {
         if (!code) this.learn(data);

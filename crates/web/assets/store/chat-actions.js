@@ -3,6 +3,9 @@
 
 import { LIMITS } from './action-limits.js';
 
+/** @import { ActionKind } from './action-types.js' */
+/** @import { Store } from './store.js' */
+
 /** Since an earlier attempt, the person may have entered a room of this name again. @param {Store['chats']} chats @param {string} room @param {boolean} isRepeat */
 function forgetRoom(chats, room, isRepeat) {
   chats.gone(room);

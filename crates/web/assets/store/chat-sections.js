@@ -3,6 +3,9 @@
 
 import { arrange } from './order.js';
 
+/** @import { Counted, Named } from './order.js' */
+/** @import { Store } from './store.js' */
+
 /**
  * Lists each chat in the first section that it fits, in the order of the sidebar. Archived rooms are left out, unless something waits there.
  * @param {Pick<Store, 'alerts' | 'chats' | 'directory' | 'groups' | 'stars' | 'unreadMarks'>} parts

@@ -3,12 +3,21 @@
 
 import { chatOf } from '../connection/wire.js';
 
+/** @import { Line } from '../connection/wire.js' */
+/** @import { Store } from './store.js' */
+
+/** @typedef {{ name: string, newest: number, read: number, unread: number, topic: string }} Chat */
+
 /** Chats in one answer: the most that a replica gives. Then it is asked for more. */
 const CHATS = 1000;
 
 export class Chats {
   /** @type {Map<string, Chat>} */
   all = new Map();
+  /** The name of the open chat, if there is one. */
+  open = '';
+  /** A room that an address has led to, although the account is not in it. The page takes it, and offers to join. */
+  outside = '';
   /** The greatest id that is known. */
   newest = 0;
   /** Lines that came since the list was asked for: its answer may not count them. @type {Line[]} */
@@ -22,16 +31,16 @@ export class Chats {
   /** Something has changed that the answer may not know. */
   isStale = false;
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'activity' | 'alerts' | 'directory' | 'logs' | 'marks' | 'me' | 'notify' | 'places' | 'presence' | 'quotes' | 'session' | 'show' | 'showNotice' | 'stars' | 'threads' | 'unreadMarks'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   get = (/** @type {string} */ name) => this.all.get(name);
 
   /** Whether this or another page has shown it. */
   isRead = (/** @type {Line} */ line) => {
-    const { activity, me } = this.talk;
+    const { activity, me } = this.store;
     return activity.seen.has(line.id) || (!activity.unseen.has(line.id) && line.id <= (this.all.get(chatOf(line, me))?.read ?? 0));
   };
 
@@ -41,7 +50,7 @@ export class Chats {
    * @param {string} name @param {number} id
    */
   isSettled(name, id, isFresh = false) {
-    const { activity, alerts, threads } = this.talk;
+    const { activity, alerts, threads } = this.store;
     const { read = 0, unread = 0, newest = 0 } = this.all.get(name) ?? {};
     if (activity.unseen.has(id)) return false;
     // At this level a reply notifies, although it does not count as unread.
@@ -52,10 +61,10 @@ export class Chats {
   /** A line that the list of chats does not know yet. @param {Line} line */
   count(line) {
     this.newest = Math.max(this.newest, line.id);
-    const chat = this.meet(chatOf(line, this.talk.me));
+    const chat = this.meet(chatOf(line, this.store.me));
     if (line.id <= chat.newest) return;
     chat.newest = line.id;
-    if (line.from !== this.talk.me && !line.isFolded) chat.unread++;
+    if (line.from !== this.store.me && !line.isFolded) chat.unread++;
   }
 
   /** The chat of this name, which may be new. @param {string} name */
@@ -74,21 +83,22 @@ export class Chats {
 
   /** The room is none of mine any more. @param {string} name */
   gone(name, why = '') {
-    const { talk } = this;
+    const { store } = this;
     this.all.delete(name);
     this.listed.delete(name);
     this.doubt();
-    talk.logs.drop(name);
-    talk.quotes.drop(name);
-    talk.onChatGone(name);
-    talk.activity.drop(({ chat }) => chat === name);
-    talk.problem ||= why;
-    if (talk.open === name) talk.show('');
+    store.logs.drop(name);
+    store.quotes.drop(name);
+    store.places.forget(name);
+    store.notify('onChatGone', name);
+    store.activity.drop(({ chat }) => chat === name);
+    if (why) store.showNotice(why);
+    if (this.open === name) store.show('');
   }
 
   /** An address led to a room that one is not in. @param {string} name */
   stayOutside(name) {
-    if (this.talk.open === name) this.talk.outside = name;
+    if (this.open === name) this.outside = name;
     this.gone(name);
   }
 
@@ -112,9 +122,9 @@ export class Chats {
 
   /** @param {string[][]} before @param {number} waiting how many of `awaited` have asked before this list was begun */
   listFrom(before, waiting) {
-    const { talk } = this;
+    const { store } = this;
     const after = before.length ? [`>${before.at(-1)?.[1]}`] : [];
-    talk.ask(['chats', ...after, CHATS, 'toplevel'], ({ data: page, code }) => {
+    store.session.ask(['chats', ...after, CHATS, 'toplevel'], ({ data: page, code }) => {
       const data = [...before, ...page];
       if (page.length === CHATS) return this.listFrom(data, waiting);
       this.isListing = false;
@@ -134,24 +144,24 @@ export class Chats {
       this.all.forEach((chat) => (this.newest = Math.max(this.newest, chat.newest)));
       const hasNewRoom = data.some(([, name]) => name.startsWith('#') && !this.listed.has(name));
       if (this.isListed && hasNewRoom) {
-        talk.directory.fetchArchived();
-        talk.stars.fetch();
-        talk.quotes.expire();
+        store.directory.fetchArchived();
+        store.stars.fetch();
+        store.quotes.expire();
       }
       this.listed = new Set(fresh.keys());
-      if (!this.isListed) Object.assign(talk.alerts, { floor: this.newest, covered: this.listed });
+      if (!this.isListed) Object.assign(store.alerts, { floor: this.newest, covered: this.listed });
       // A room that was joined may have a default of its own.
-      else if (hasNewRoom) talk.alerts.fetchLevels();
+      else if (hasNewRoom) store.alerts.fetchLevels();
       // Some of the mentions that were counted may be read or erased.
-      else if (talk.alerts.isMentioned) talk.alerts.count();
-      talk.onChatsListed({ isComplete: isAll, hasNewRoom: this.isListed && hasNewRoom });
+      else if (store.alerts.isMentioned) store.alerts.count();
+      store.notify('onChatsListed', { isComplete: isAll, hasNewRoom: this.isListed && hasNewRoom });
       this.isListed = true;
-      if (talk.open && !this.all.has(talk.open)) {
-        if (isAll && talk.open.startsWith('#')) this.stayOutside(talk.open);
-        else this.meet(talk.open);
+      if (this.open && !this.all.has(this.open)) {
+        if (isAll && this.open.startsWith('#')) this.stayOutside(this.open);
+        else this.meet(this.open);
       }
-      talk.marks.onListed();
-      talk.presence.lookAgain();
+      store.marks.onListed();
+      store.presence.lookAgain();
       const answered = this.awaited.splice(0, waiting);
       if (this.isStale) this.list();
       answered.forEach((done) => done());
@@ -160,10 +170,10 @@ export class Chats {
 
   /** Unread lines in all chats but muted and archived ones, and the open one if `others`. */
   unread(others = false) {
-    const silent = new Set([...this.talk.alerts.muted, ...this.talk.directory.archived]);
-    const counted = [...this.all.values()].filter(({ name }) => !silent.has(name) && !(others && name === this.talk.open));
-    const items = this.talk.activity.counts();
-    const marked = this.talk.unreadMarks.all;
+    const silent = new Set([...this.store.alerts.muted, ...this.store.directory.archived]);
+    const counted = [...this.all.values()].filter(({ name }) => !silent.has(name) && !(others && name === this.open));
+    const items = this.store.activity.counts();
+    const marked = this.store.unreadMarks.all;
     return counted.reduce((sum, chat) => sum + Math.max(chat.unread, items.get(chat.name) ?? 0, Number(marked.has(chat.name))), 0);
   }
 }

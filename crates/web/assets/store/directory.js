@@ -5,22 +5,26 @@ import { PAGER } from '../connection/wire.js';
 import { EVERYONE } from './text/mentions.js';
 import { mayBeGroup } from './groups.js';
 
+/** @import { Store } from './store.js' */
+
+/** A room as the request `rooms` lists it. @typedef {{ name: string, members: number, isPrivate: boolean, topic: string }} RoomInfo */
+
 /** The sidebar lists this many people with whom there is no chat yet. The others are found by typing a name. */
 const PEOPLE_SHOWN = 30;
 
 export class Directory {
   /** The public rooms, and the private rooms of this account. @type {Map<string, RoomInfo>} */
   rooms = new Map();
-  /** The first page of account names, sorted. @type {Set<string>} */
-  people = new Set();
+  /** The first page of account names, sorted. It is replaced when it changes. @type {ReadonlySet<string>} */
+  people = Object.freeze(new Set());
   /** This account's rooms at the time of the last request for rooms. @type {Set<string>} */
   requested = new Set();
   /** @type {Set<string>} */
   archived = new Set();
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'alerts' | 'chats' | 'me' | 'people' | 'presence' | 'session' | 'traits'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /** @param {string} room */
@@ -30,12 +34,12 @@ export class Directory {
 
   /** Whether this account has entered a room that the last request for rooms could not know. */
   get lacksRoom() {
-    return [...this.talk.chats.all.keys()].some((name) => name.startsWith('#') && !this.rooms.has(name) && !this.requested.has(name));
+    return [...this.store.chats.all.keys()].some((name) => name.startsWith('#') && !this.rooms.has(name) && !this.requested.has(name));
   }
 
   /** The public rooms that this account has not joined, the largest first. */
   get joinable() {
-    const rooms = [...this.rooms.values()].filter(({ name, isPrivate }) => !isPrivate && !this.talk.chats.get(name));
+    const rooms = [...this.rooms.values()].filter(({ name, isPrivate }) => !isPrivate && !this.store.chats.get(name));
     return rooms.sort((a, b) => b.members - a.members);
   }
 
@@ -44,19 +48,19 @@ export class Directory {
     const shown = [];
     for (const name of this.people) {
       if (shown.length === PEOPLE_SHOWN) break;
-      if (name !== this.talk.me && !this.talk.chats.get(name) && this.isReachable(name)) shown.push(name);
+      if (name !== this.store.me && !this.store.chats.get(name) && this.isReachable(name)) shown.push(name);
     }
     return shown;
   }
 
   /** Whether an account can read what is written to it, as far as that is known. Lists offer no others. @param {string} name */
   isReachable(name) {
-    return name !== PAGER && !this.talk.people.get(name).isSuspended && !this.talk.traits.has(name, 'program');
+    return name !== PAGER && !this.store.people.get(name).isSuspended && !this.store.traits.has(name, 'program');
   }
 
   /** Whether an account of this name is known to exist. @param {string} name */
   hasAccount(name) {
-    const { me, chats, presence } = this.talk;
+    const { me, chats, presence } = this.store;
     return (
       name === me || this.people.has(name) || chats.all.has(name) || Boolean(presence.here?.people.some((member) => member.name === name))
     );
@@ -64,7 +68,8 @@ export class Directory {
 
   /** The names that mention all members of the open chat. */
   get everyone() {
-    const { open, presence, traits } = this.talk;
+    const { presence, traits } = this.store;
+    const { open } = this.store.chats;
     if (!open.startsWith('#')) return [];
     // A member with such a name keeps its mentions only if the account is older than the alias.
     const isTaken = (/** @type {string} */ name) =>
@@ -74,20 +79,20 @@ export class Directory {
 
   /** Adds accounts that the members of a room have shown to exist. @param {string[]} names */
   addPeople(names) {
-    if (names.some((name) => !this.people.has(name))) this.people = new Set([...this.people, ...names].sort());
+    if (names.some((name) => !this.people.has(name))) this.people = Object.freeze(new Set([...this.people, ...names].sort()));
   }
 
   /** Records that a room is `open` or `closed`. @param {string} name @param {string} access */
   setAccess(name, access) {
     this.rooms.set(name, { name, members: 0, topic: '', ...this.rooms.get(name), isPrivate: access === 'closed' });
-    if (mayBeGroup(name) && this.talk.isIn) this.talk.alerts.fetchLevels();
+    if (mayBeGroup(name) && this.store.session.isLoggedIn) this.store.alerts.fetchLevels();
   }
 
   /** Fetches all rooms, page by page. @param {() => void} done @param {string[][]} before the lines of the earlier pages */
   fetchRooms(done, before = []) {
-    this.requested = new Set(this.talk.chats.all.keys());
+    this.requested = new Set(this.store.chats.all.keys());
     const after = before.length ? [`>${before.at(-1)?.[1]}`, ''] : [];
-    this.talk.poll(
+    this.store.session.poll(
       ['rooms', ...after],
       ({ code, data, fields }) => {
         if (code) return;
@@ -107,7 +112,7 @@ export class Directory {
 
   /** Fetches the archived rooms, page by page. @param {string[]} before those of the earlier pages */
   fetchArchived(before = []) {
-    this.talk.poll(['archive', ...before.slice(-1).map((name) => `>${name}`)], ({ data, fields }) => {
+    this.store.session.poll(['archive', ...before.slice(-1).map((name) => `>${name}`)], ({ data, fields }) => {
       const names = [...before, ...data.map(([, name]) => name)];
       if (fields?.[3]) return this.fetchArchived(names);
       this.archived = new Set(names);
@@ -116,13 +121,13 @@ export class Directory {
 
   /** Fetches the accounts, and asks which of those in the sidebar are online. @param {() => void} [done] */
   fetchPeople(done) {
-    this.talk.poll(['list', '.'], ({ code, data }) => {
+    this.store.session.poll(['list', '.'], ({ code, data }) => {
       if (code) return;
       const before = `${this.withoutChat}`;
       const names = data.map(([, name]) => name);
       // Another set has all avatars painted again.
-      if (`${names}` !== `${[...this.people]}`) this.people = new Set(names);
-      if (before !== `${this.withoutChat}`) this.talk.presence.look();
+      if (`${names}` !== `${[...this.people]}`) this.people = Object.freeze(new Set(names));
+      if (before !== `${this.withoutChat}`) this.store.presence.look();
       done?.();
     });
   }

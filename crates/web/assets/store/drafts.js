@@ -1,6 +1,8 @@
 // @ts-check
 // What a person has typed and not yet sent. Each tab has its own drafts, and one that closes hands them to the next. Pure.
 
+/** @import { Keep } from './keep.js' */
+
 const LEFT = 'left';
 const DRAFT = /^(draft|reply|edit) /;
 

@@ -4,6 +4,9 @@
 import { message } from '../connection/wire.js';
 import { CUT_AT } from './recent-messages.js';
 
+/** @import { Line, Reply } from '../connection/wire.js' */
+/** @import { Action, Attempt } from './action-types.js' */
+
 const CHANGED = 'The message has changed since you began to edit it.';
 const UNCHECKED = 'The message may have changed, or this edit may lack its end. Edit the message again.';
 

@@ -1,6 +1,8 @@
 // @ts-check
 // This account's group chats: the private rooms that the server recognizes by their names, and that are shown like direct chats. Pure.
 
+/** @import { Store } from './store.js' */
+
 /** The number of all `members`, and the names of the first `others`. @typedef {{ members: number, others: string[] }} Group */
 
 /** The server takes a room name of this many bytes for one that may have been cut. */
@@ -18,13 +20,13 @@ export class Groups {
   isStale = false;
   isAsking = false;
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'chats' | 'keep' | 'me' | 'session'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   restore() {
-    this.all = new Map(this.talk.keep.get('groups', []));
+    this.all = new Map(this.store.keep.get('groups', []));
   }
 
   /** @param {string} chat */
@@ -48,7 +50,7 @@ export class Groups {
   find(people) {
     const fits = (/** @type {Group} */ { members, others }) =>
       members === people.length + 1 && people.every((name) => others.includes(name));
-    return [...this.all].find(([room, group]) => this.talk.chats.get(room) && fits(group))?.[0];
+    return [...this.all].find(([room, group]) => this.store.chats.get(room) && fits(group))?.[0];
   }
 
   /** A room's members may have changed. `members` is their number, if that is known. @param {string} room @param {number} [members] */
@@ -58,19 +60,19 @@ export class Groups {
 
   /** Fetches the group chats if they may have changed. */
   tick() {
-    const { talk } = this;
-    if (!this.isStale || this.isAsking || !talk.chats.isListed) return;
+    const { store } = this;
+    if (!this.isStale || this.isAsking || !store.chats.isListed) return;
     this.isStale = false;
-    if (!this.all.size && ![...talk.chats.all.keys()].some(mayBeGroup)) return;
+    if (!this.all.size && ![...store.chats.all.keys()].some(mayBeGroup)) return;
     this.isAsking = true;
-    talk.ask(
+    store.session.ask(
       ['groups'],
       ({ data }) => {
         this.isAsking = false;
         this.all = new Map(
           data.map(([, room, members, others]) => [room, { members: Number(members), others: others.split(' ').filter(Boolean) }]),
         );
-        if (talk.keep.get('name') === talk.me) talk.keep.set('groups', data.length ? [...this.all].slice(-STORED_MAX) : undefined);
+        if (store.keep.get('name') === store.me) store.keep.set('groups', data.length ? [...this.all].slice(-STORED_MAX) : undefined);
       },
       { lost: () => (this.isAsking = false) },
     );

@@ -11,6 +11,10 @@ import { amend, copyOf, restore, save, saved } from './recent-messages.js';
 import { Log } from './log.js';
 import { message, sentence } from '../connection/wire.js';
 
+/** @import { Line } from '../connection/wire.js' */
+/** @import { Item } from './item-types.js' */
+/** @import { Store } from './store.js' */
+
 /** Lines of one history, of one that closes a gap, and those that are kept of a chat that is not open. */
 const PAGE = 60;
 const GAP = 500;
@@ -42,56 +46,62 @@ export class Logs {
   /** Their ids. @type {number[]} */
   erased = [];
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'activity' | 'changed' | 'chats' | 'keep' | 'logs' | 'marks' | 'me' | 'notify' | 'quotes' | 'session' | 'threads'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   get = (/** @type {string} */ name) => this.all.get(name);
 
+  /** The log that the open chat shows. @returns {Log | undefined} */
+  get shown() {
+    return this.window ?? this.get(this.store.chats.open);
+  }
+
   /** The logs of one chat, or of all. @param {string} [name] */
   list(name) {
-    const logs = [...this.all.values(), this.window, this.sought, this.talk.threads.log];
+    const logs = [...this.all.values(), this.window, this.sought, this.store.threads.log];
     return logs.flatMap((log) => (log && (name === undefined || log.chat === name) ? [log] : []));
   }
 
   /** The log in which a person sees this line of the open chat. @param {number} id */
   holding(id) {
-    const { log, threads } = this.talk;
+    const { threads } = this.store;
+    const log = this.store.logs.shown;
     return threads.log?.find(id) && !log?.find(id) ? threads.log : log;
   }
 
   /** Makes room for the lines of a chat. @param {string} name */
   open(name) {
     // Older lines are fetched when they are looked for.
-    const isFar = Number(this.talk.chats.get(name)?.unread) > GAP;
+    const isFar = Number(this.store.chats.get(name)?.unread) > GAP;
     const log = (!isFar && this.get(name)) || new Log(name);
     this.all.delete(name);
     this.all.set(name, log);
-    if (this.all.size > LOGS_MAX) this.all.delete([...this.all.keys()].find((other) => other !== this.talk.open) ?? '');
+    if (this.all.size > LOGS_MAX) this.all.delete([...this.all.keys()].find((other) => other !== this.store.chats.open) ?? '');
   }
 
   /** The open chat is left. */
   close() {
     this.window = this.sought = undefined;
-    this.talk.threads.close();
-    this.talk.log?.trim(KEPT);
+    this.store.threads.close();
+    this.store.logs.shown?.trim(KEPT);
   }
 
   /** The account cannot read this chat any more. @param {string} name */
   drop(name) {
     this.all.delete(name);
     this.unchecked.delete(name);
-    save(this.talk.keep, name);
+    save(this.store.keep, name);
   }
 
   /** A message was pushed or sent. @param {string} name @param {Item} line */
   add(name, line) {
-    const { talk } = this;
+    const { store } = this;
     const original = this.get(name)?.about.get(line.id)?.original;
-    if (original && name === talk.open) talk.threads.onReply(original);
+    if (original && name === store.chats.open) store.threads.onReply(original);
     // A new message has no replies yet.
-    else if (name === talk.open && this.get(name)?.from && !this.get(name)?.asked) talk.threads.counted.add(line.id);
+    else if (name === store.chats.open && this.get(name)?.from && !this.get(name)?.asked) store.threads.counted.add(line.id);
     for (const log of this.list(name)) {
       if (!log.asked && log.about.size > log.lines.length + 2 * SHOWN_MAX) log.prune(line.id - 1);
       if (line.isFolded && !log.root) {
@@ -103,7 +113,7 @@ export class Logs {
         log.overtaking = [];
         this.checkNext(name);
       }
-      if (log === this.get(name) && log !== talk.log) log.trim(KEPT);
+      if (log === this.get(name) && log !== store.logs.shown) log.trim(KEPT);
       if (original && log.find(line.id)) this.fetchOriginals(log, [line]);
     }
   }
@@ -111,12 +121,12 @@ export class Logs {
   /** These messages have a new text, or are erased: wherever the page has them. @param {number[]} ids @param {string} [text] */
   amend(ids, text) {
     if (!text) this.erased = [...this.erased, ...ids].slice(-ERASED_MAX);
-    if (!text) this.talk.threads.recount();
+    if (!text) this.store.threads.recount();
     this.list().forEach((log) => log.amend(ids, text));
-    amend(this.talk.keep, ids, text);
-    this.talk.onAmended(ids, text);
-    this.talk.activity.amend(ids, text);
-    this.talk.quotes.amend(ids, text);
+    amend(this.store.keep, ids, text);
+    this.store.notify('onAmended', ids, text);
+    this.store.activity.amend(ids, text);
+    this.store.quotes.amend(ids, text);
   }
 
   /**
@@ -124,13 +134,15 @@ export class Logs {
    * @param {boolean} isAtLogin whether a login has just been answered. What is being fetched then is read after it, and so is up to date.
    */
   check(isAtLogin = false) {
-    const { keep, open, now } = this.talk;
+    const { keep } = this.store;
+    const { now } = this.store.session;
+    const { open } = this.store.chats;
     for (const name of [...this.all.keys(), ...Object.keys(saved(keep))]) this.unchecked.add(name);
     for (const log of this.list()) {
       log.originals.clear();
       log.folded = [];
     }
-    this.talk.threads.recount();
+    this.store.threads.recount();
     this.checkedAt ||= now;
     this.unchecked.delete(open);
     for (const log of this.list(open)) if (!isAtLogin || !log.asked) this.reload(log);
@@ -143,9 +155,9 @@ export class Logs {
 
   tick() {
     const [name] = this.unchecked;
-    if (!name || this.list(name).some((log) => log.asked) || this.talk.now - this.checkedAt < CHECK_EVERY) return;
-    this.checkedAt = this.talk.now;
-    if (name !== this.talk.open) this.open(name);
+    if (!name || this.list(name).some((log) => log.asked) || this.store.session.now - this.checkedAt < CHECK_EVERY) return;
+    this.checkedAt = this.store.session.now;
+    if (name !== this.store.chats.open) this.open(name);
     this.refresh(name);
   }
 
@@ -175,7 +187,7 @@ export class Logs {
   /** @param {Log} log */
   fetchNewest(log) {
     const known = log.newest;
-    const unread = (log === this.talk.log && this.talk.chats.get(log.chat)?.unread) || 0;
+    const unread = (log === this.store.logs.shown && this.store.chats.get(log.chat)?.unread) || 0;
     const count = unread > KEPT ? PAGE : Math.max(PAGE, unread + 20);
     this.fetchPage(log, '', count, (lines, next) => {
       log.startAt(next);
@@ -222,7 +234,7 @@ export class Logs {
       log.fill([], next + 1, Infinity);
       if (log !== this.get(log.chat)) return;
       // Too much was missed. Whoever reads these lines keeps them as the window.
-      if (log === this.talk.log) this.setWindow(log);
+      if (log === this.store.logs.shown) this.setWindow(log);
       const newest = new Log(log.chat);
       this.all.set(log.chat, newest);
       this.fetchNewest(newest);
@@ -230,8 +242,8 @@ export class Logs {
   }
 
   /** Fetches what was said before the oldest line. */
-  older(log = this.talk.log) {
-    if (!this.talk.isIn || !log?.from || log.isWhole || log.asked) return;
+  older(log = this.store.logs.shown) {
+    if (!this.store.session.isLoggedIn || !log?.from || log.isWhole || log.asked) return;
     const { from } = log;
     this.fetchPage(log, from, PAGE, (lines, next) => {
       // An earlier answer has moved the beginning: these lines would leave a gap.
@@ -242,8 +254,8 @@ export class Logs {
   }
 
   /** Fetches what was said after the newest line. */
-  newer(log = this.talk.log) {
-    if (!this.talk.isIn || !log?.from || log.isLive || log.asked) return;
+  newer(log = this.store.logs.shown) {
+    if (!this.store.session.isLoggedIn || !log?.from || log.isLive || log.asked) return;
     const { to } = log;
     this.fetchPage(log, `>${to}`, PAGE, (lines, next) => {
       if (log.to !== to) return;
@@ -255,61 +267,63 @@ export class Logs {
   /** @param {Log} [log] */
   setWindow(log) {
     this.window = log;
-    this.talk.threads.recount();
-    if (this.talk.log) this.fetchOriginals(this.talk.log);
+    this.store.threads.recount();
+    if (this.store.logs.shown) this.fetchOriginals(this.store.logs.shown);
   }
 
   /** Makes the open chat show the lines around an id, and returns whether it does yet. @param {number} [id] */
   reach(id) {
-    const { open, isIn } = this.talk;
+    const { isLoggedIn } = this.store.session;
+    const { open } = this.store.chats;
     if (id === undefined) return false;
     const newest = this.get(open);
     const log = [this.window, newest, this.sought].find((one) => one?.covers(id));
     if (!log) {
-      if (!isIn || this.sought?.anchor === id || id === Infinity) return false;
+      if (!isLoggedIn || this.sought?.anchor === id || id === Infinity) return false;
       this.sought = new Log(open, id);
       this.reload(this.sought);
       return false;
     }
     // An answer that is still to come may bring it.
-    if (log.newest < id && (log.asked || !isIn)) return false;
+    if (log.newest < id && (log.asked || !isLoggedIn)) return false;
     this.sought = undefined;
-    if (log !== this.talk.log) this.setWindow(log === newest ? undefined : log);
+    if (log !== this.store.logs.shown) this.setWindow(log === newest ? undefined : log);
     return true;
   }
 
   /** Like `reach`, for the first unread line. The newest lines come first, because they usually include it. */
   reachUnread() {
-    const { chats, marks, open } = this.talk;
+    const { chats, marks } = this.store;
+    const { open } = this.store.chats;
     const isFar = Number(chats.get(open)?.unread) > KEPT;
     return (isFar || !this.get(open)?.asked) && this.reach(marks.mark);
   }
 
   /** Whether the first unread line is not older than a log, if there is one. */
-  isReached = (/** @type {Log} */ log) => log.isWhole || !(Number(log.from) > Number(this.talk.marks.mark));
+  isReached = (/** @type {Log} */ log) => log.isWhole || !(Number(log.from) > Number(this.store.marks.mark));
 
   /**
    * Fetches one page of a chat or thread. `done` gets the position of the next page in the same direction, or 0 at the end.
    * @param {Log} log @param {string | number} position @param {number} count @param {(lines: Line[], next: number) => void} done
    */
   fetchPage(log, position, count, done) {
-    const { talk } = this;
+    const { store } = this;
     const name = log.chat;
     log.asked++;
-    const op = log.root ? 'thread' : talk.threads.folds(name) ? 'toplevel' : 'history';
-    talk.ask(
+    const op = log.root ? 'thread' : store.threads.folds(name) ? 'toplevel' : 'history';
+    store.session.ask(
       [op, log.root || name, position, count],
       ({ data, code, fields = [] }) => {
         log.asked = Math.max(0, log.asked - 1);
         if (!this.list(name).includes(log)) return;
-        if (code === 'NOT_A_MEMBER') talk.chats.stayOutside(name);
-        if (code === 'NO_SUCH_ROOM') talk.chats.gone(name, name === talk.open ? sentence(code) : '');
-        if (code) return log.root && talk.threads.onRefused(log);
+        if (code === 'NOT_A_MEMBER') store.chats.stayOutside(name);
+        if (code === 'NO_SUCH_ROOM') store.chats.gone(name, name === store.chats.open ? sentence(code) : '');
+        if (code) return log.root && store.threads.onRefused(log);
         const lines = data.map(message);
         if (!log.renew(lines)) this.checkNext(name);
         if (log.root) {
           log.root = Number(fields[2]);
-          talk.threads.problem = '';
+          store.threads.problem = '';
           done(lines, Number(fields[4]));
         } else if (op === 'toplevel') {
           done(lines, Number(fields[3]));
@@ -319,13 +333,13 @@ export class Logs {
         const newest = lines.at(-1)?.id ?? 0;
         for (const line of log.overtaking) if (line.id > newest && !log.find(line.id)) log.offer(line);
         log.amend(this.erased);
-        talk.chats.newest = Math.max(talk.chats.newest, log.newest);
+        store.chats.newest = Math.max(store.chats.newest, log.newest);
         if (log.asked) return;
         log.overtaking = [];
-        if (log === this.get(name) && !this.unchecked.has(name)) save(talk.keep, name, copyOf(log));
+        if (log === this.get(name) && !this.unchecked.has(name)) save(store.keep, name, copyOf(log));
         this.fetchOriginals(log);
       },
-      { log },
+      { fills: log },
     );
   }
 
@@ -344,19 +358,19 @@ export class Logs {
       log = window;
     }
     log.crop(at - SIDE, at + SIDE);
-    log.prune(this.talk.chats.newest);
+    log.prune(this.store.chats.newest);
     this.fetchOriginals(log);
   }
 
   /** Fetches the originals of replies that are older than the lines of a log, if it is shown. @param {Log} log */
   fetchOriginals(log, lines = log.lines) {
-    const { talk } = this;
-    if (!talk.isIn || (log !== talk.log && log !== talk.threads.log)) return;
+    const { store } = this;
+    if (!store.session.isLoggedIn || (log !== store.logs.shown && log !== store.threads.log)) return;
     for (const { id } of lines) {
       const original = log.about.get(id)?.original;
       if (!original || !log.from || log.originals.has(original) || !log.mayLack(id)) continue;
       log.originals.set(original, undefined);
-      talk.ask(['history', log.chat, original + 1, 1], ({ data }) => {
+      store.session.ask(['history', log.chat, original + 1, 1], ({ data }) => {
         const line = data.map(message).find((found) => found.id === original && !this.erased.includes(original));
         log.originals.set(original, line ?? null);
       });
@@ -365,25 +379,25 @@ export class Logs {
 
   /** Stores the newest lines of the open chat, or shows them without a majority. */
   remember() {
-    const { talk } = this;
-    const log = this.get(talk.open);
-    if (!log || talk.keep.get('name') !== talk.me) return;
-    if (talk.isIn && talk.hasQuorum) {
+    const { store } = this;
+    const log = this.get(store.chats.open);
+    if (!log || store.keep.get('name') !== store.me) return;
+    if (store.session.isServed) {
       // Only what is up to date: another tab may have removed an erased line from the storage.
-      if (!log.from || log.asked || this.unchecked.has(talk.open)) return;
+      if (!log.from || log.asked || this.unchecked.has(store.chats.open)) return;
       const lines = copyOf(log);
-      const stored = JSON.stringify([talk.open, lines]);
-      if (stored !== this.stored) save(talk.keep, talk.open, lines, true);
+      const stored = JSON.stringify([store.chats.open, lines]);
+      if (stored !== this.stored) save(store.keep, store.chats.open, lines, true);
       this.stored = stored;
       return;
     }
-    const lines = log.from || log.unfolded.length ? [] : restore(talk.keep, talk.open);
+    const lines = log.from || log.unfolded.length ? [] : restore(store.keep, store.chats.open);
     if (!lines.length) return;
     log.lines = lines.filter(({ original }) => !original);
     log.folded = lines.filter(({ original }) => original);
     for (const { id, original } of log.folded) log.know(id).original = original;
     log.restored = log.newest;
-    talk.chats.newest = Math.max(talk.chats.newest, log.newest);
-    talk.shell.changed();
+    store.chats.newest = Math.max(store.chats.newest, log.newest);
+    store.changed();
   }
 }

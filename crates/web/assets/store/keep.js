@@ -5,6 +5,8 @@
 // newest lines of chats, pins, display names, faces, the outbox, the cluster's id, the drafts of closed pages. For one page, until it is
 // closed: drafts, and the account to which they belong.
 
+/** @import { Texts } from '../connection/wire.js' */
+
 const MINE = 'plainsong.';
 
 export class Keep {
@@ -16,7 +18,7 @@ export class Keep {
   /** @param {string} name @param {any} [otherwise] */
   get(name, otherwise) {
     try {
-      return JSON.parse(this.storage[MINE + name]) ?? otherwise;
+      return JSON.parse(this.storage[MINE + name] ?? 'null') ?? otherwise;
     } catch {
       return otherwise;
     }

@@ -2,7 +2,11 @@
 // A range of the lines of one chat or thread, in the order of their ids, and what a person sees of them. Pure.
 
 import { inside, unturned } from '../connection/wire.js';
-import { formatDate } from './dates.js';
+import { dayName, dayOf } from './dates.js';
+
+/** @import { Line } from '../connection/wire.js' */
+/** @import { Action } from './action-types.js' */
+/** @import { Attached, Item, Known, Reaction } from './item-types.js' */
 
 /** Lines that one person wrote within this time stand together, under one name. */
 const TOGETHER = 5 * 60_000;
@@ -54,6 +58,10 @@ export class Log {
     this.chat = chat;
     this.anchor = anchor;
     this.root = root;
+  }
+
+  get isChecked() {
+    return Boolean(this.from) && !this.asked;
   }
 
   get isLive() {
@@ -281,27 +289,6 @@ function merged(reactions) {
 
 /** Only a name beyond ASCII can turn its neighbours around. @param {string} name */
 const named = (name) => (/[^ -~]/.test(name) ? inside(name) : name);
-
-/** @param {number} time */
-const dayOf = (time) => new Date(time).toDateString();
-
-/** *Today*, *Sunday*, or a date if that is longer ago. @param {number} time @param {number} now */
-export function dayName(time, now) {
-  if (dayOf(time) === dayOf(now)) return 'Today';
-  if (dayOf(time) === dayOf(new Date(now).setHours(-1))) return 'Yesterday';
-  const isNear = now - time < 6 * 86_400_000;
-  const long = /** @type {const} */ ({ weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' });
-  return formatDate(time, isNear ? { weekday: 'long' } : long);
-}
-
-/** Names a day of this week, and gives a short date for an older one. @param {number} time */
-export function shortDay(time) {
-  const name = dayName(time, Date.now());
-  return /\d/.test(name) ? formatDate(time, { day: 'numeric', month: 'short', year: 'numeric' }) : name;
-}
-
-/** @param {number} time */
-export const clock = (time) => formatDate(time, { hour: '2-digit', minute: '2-digit' });
 
 /**
  * What a chat shows, from top to bottom. `waiting`: its lines without an answer. `mark`: up to where it was read when it was

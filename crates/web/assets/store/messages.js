@@ -7,8 +7,14 @@ import { hashBase, sendEdit } from './edits.js';
 import { plain } from './log.js';
 import { pieces } from './text/pieces.js';
 
+/** @import { Line, Reply } from '../connection/wire.js' */
+/** @import { Action, ActionKind, NewAction } from './action-types.js' */
+/** @import { Item, Reaction } from './item-types.js' */
+/** @import { Log } from './log.js' */
+/** @import { Store } from './store.js' */
+
 /**
- * @typedef {object} Needs
+ * @typedef {object} MessageNeeds
  * @property {Store['outbox']} outbox
  * @property {Store['logs']} logs
  * @property {Store['chats']} chats
@@ -28,7 +34,7 @@ export class Messages {
   /** The text that the person is sending although it looks like a password. */
   #confirmed = '';
 
-  /** @param {Needs} needs */
+  /** @param {MessageNeeds} needs */
   constructor(needs) {
     this.#needs = needs;
   }

@@ -3,6 +3,8 @@
 
 import { BREAK, asText, inside, quoted } from '../connection/wire.js';
 
+/** @import { Texts } from '../connection/wire.js' */
+
 const DISPLAY_NAME_BYTES = 128;
 const DIRECTION_CONTROLS = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 /** Characters that Unicode does not decompose, with what people type for them. @type {Texts} */

@@ -1,6 +1,12 @@
 // @ts-check
 // In which order chats are listed, and their counts. Pure.
 
+/** @import { Store } from './store.js' */
+
+/** @typedef {{ name: string }} Named */
+
+/** A chat in a list, with its counts. @typedef {{ name: string, unread: number }} Counted */
+
 /** The server counts no more unread lines of a chat. */
 export const COUNTED_MAX = 999;
 

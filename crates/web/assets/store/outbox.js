@@ -1,6 +1,6 @@
 // @ts-check
 // The one place where a person's actions wait for a replica's answer. An *action* is plain data, and the row of its *kind*
-// (`ActionKind` in assets.d.ts) says how it is sent and shown. Pure.
+// (`ActionKind`) says how it is sent and shown. Pure.
 //
 // Promises
 // - An action is stored before it is sent, for all tabs. Any tab may send it, always under the same idempotency key, so it takes effect
@@ -15,6 +15,12 @@
 import { sentence } from '../connection/wire.js';
 import { MAY_HAVE_ARRIVED, explainOverdue, needsChecks } from './action-limits.js';
 import { ActionStorage } from './action-storage.js';
+
+/** @import { Session } from '../connection/session.js' */
+/** @import { Reply } from '../connection/wire.js' */
+/** @import { Action, ActionKind, ActionReply, ActionResult, Attempt, NewAction } from './action-types.js' */
+/** @import { Item } from './item-types.js' */
+/** @import { Keep } from './keep.js' */
 
 /** The cluster remembers 1,024 keys of an account, which must cover all actions that another tab may repeat. */
 const ACTIONS_MAX = 1000;
@@ -34,6 +40,10 @@ const PROBE = ['edit', Number.MAX_SAFE_INTEGER, '-'];
 
 const RESTORED = 'The server was restored from a backup, so this might affect a different message.';
 
+/**
+ * `recheck` fetches a chat's messages again.
+ * @typedef {{ session: Session, onChanged(): void, recheck(chat: string): void, showNotice(text: string): void }} OutboxHost
+ */
 /**
  * An action, and what only this tab knows about it.
  * @typedef {object} Entry
@@ -95,12 +105,12 @@ export class Outbox {
 
   /** Whether the next tick should come soon. */
   get isBusy() {
-    return this.waiting.some((action) => this.#host.isLoggedIn() || this.#limitOf(action).needsItsTab);
+    return this.waiting.some((action) => this.#host.session.isLoggedIn || this.#limitOf(action).needsItsTab);
   }
 
   /** Whether an action names a message of another cluster, and so can never be sent. @param {Action} action */
   isOutdated({ target, cluster }) {
-    return Boolean(target && cluster) && cluster !== this.#host.getCluster();
+    return Boolean(target && cluster) && cluster !== this.#host.session.cluster;
   }
 
   /** Changes copies of messages to show the waiting actions that name them. @param {Item[]} items */
@@ -113,7 +123,7 @@ export class Outbox {
 
   /** Loads an account's actions, and deletes those of all others. @param {Keep} keep @param {Keep} tab @param {string} account */
   open(keep, tab, account) {
-    this.#storage = new ActionStorage(keep, tab, account, this.#host.createKey);
+    this.#storage = new ActionStorage(keep, tab, account, this.#host.session.createKey);
     for (const action of this.#storage.adopt()) {
       if (this.kindOf(action)) this.#entries.set(action.key, { action, isStored: this.#storage.has(action.key), isDelayed: true, due: 0 });
     }
@@ -141,11 +151,11 @@ export class Outbox {
     for (const action of stored.values()) {
       const known = this.#entries.get(action.key);
       if (!this.kindOf(action) || (known && (!known.isStored || JSON.stringify(known.action) === JSON.stringify(action)))) continue;
-      const entry = known ?? { action, isStored: true, isDelayed: !this.#host.isServed(), due: 0 };
+      const entry = known ?? { action, isStored: true, isDelayed: !this.#host.session.isServed, due: 0 };
       const isRenewed = known ? known.action.error && !action.error : !(action.typedAt ?? action.time);
       if (isRenewed) entry.seenAt = this.#tickedAt;
       if (action.isOverdue || entry.action.isOverdue) this.#abort(entry);
-      Object.assign(entry, { action, due: this.#host.now() + TAKE_OVER_AFTER });
+      Object.assign(entry, { action, due: this.#host.session.now + TAKE_OVER_AFTER });
       this.#entries.set(action.key, entry);
       if (action.error) this.#resolve(entry, { data: [], problem: action.error });
     }
@@ -209,7 +219,7 @@ export class Outbox {
 
   /** Does what is due, also without a connection. */
   tick() {
-    const now = this.#host.now();
+    const now = this.#host.session.now;
     // After a sleep, the news of other tabs may come later than this tick.
     if (Date.now() - this.#tickedAt > SLEEP) this.#readStorage();
     this.#tickedAt = Date.now();
@@ -227,8 +237,8 @@ export class Outbox {
   /** Sends the actions whose turn it is. */
   pump() {
     this.#holdOverdue();
-    if (!this.#host.isLoggedIn()) return;
-    const now = this.#host.now();
+    if (!this.#host.session.isLoggedIn) return;
+    const now = this.#host.session.now;
     /** The lanes that have an earlier action, and those in which it cannot be passed. @type {Set<string>[]} */
     const [used, closed] = [new Set(), new Set()];
     /** @type {Entry[][]} */
@@ -236,7 +246,7 @@ export class Outbox {
     for (const entry of this.#sortEntries()) {
       const { action, isDelayed, addedAt = now } = entry;
       if (action.error) continue;
-      if (!action.cluster) this.update(action.key, { cluster: this.#host.getCluster() });
+      if (!action.cluster) this.update(action.key, { cluster: this.#host.session.cluster });
       const { isBulky, isUrgent, listLanes } = this.kindOf(action);
       const lanes = listLanes?.(action) ?? [action.chat];
       const isBehind = lanes.some((lane) => (isBulky ? used : closed).has(lane));
@@ -275,7 +285,7 @@ export class Outbox {
 
   /** Says why a waiting action must be confirmed now, or returns an empty string. @param {Entry} entry */
   #explainOverdue({ action, due, seenAt, addedAt = Infinity }) {
-    const now = this.#host.now();
+    const now = this.#host.session.now;
     if (action.error || due > now) return '';
     const dates = [action.confirmedAt ?? action.typedAt ?? action.time, seenAt].flatMap((date) => date ?? []);
     const age = dates.length ? Date.now() - Math.max(...dates) : undefined;
@@ -296,7 +306,7 @@ export class Outbox {
       const problem = reason + (action.isBegun ? MAY_HAVE_ARRIVED : '');
       this.#abort(entry);
       // A login fetches everything anyway.
-      if (this.#host.isLoggedIn()) kind.onRefused?.(action);
+      if (this.#host.session.isLoggedIn) kind.onRefused?.(action);
       this.#resolve(entry, { data: [], problem });
       if (kind.isHarmless?.('OVERDUE', action)) this.#remove(key);
       else this.update(key, { error: problem, isOverdue: true });
@@ -307,7 +317,7 @@ export class Outbox {
   #reviewOverdue(entry) {
     const { key, isBegun, error = '' } = entry.action;
     if (this.isOutdated(entry.action)) return this.#refuse(entry, { data: [], problem: RESTORED });
-    if (!isBegun || entry.attempt || entry.due > this.#host.now() || !this.#host.isServed()) return undefined;
+    if (!isBegun || entry.attempt || entry.due > this.#host.session.now || !this.#host.session.isServed) return undefined;
     const { ask, signal } = this.#begin(entry);
     return ask(PROBE, ({ code }) => {
       if (signal.aborted) return;
@@ -348,11 +358,11 @@ export class Outbox {
     if (isFull && !this.#kinds[actions[0].kind].isUrgent) return 'Too much is waiting to be sent. Try again when the servers are back.';
     for (const fields of actions) {
       // The time also orders it after an action of another tab that this one has not heard of yet.
-      const { key = this.#host.createKey(), order = Math.max(this.#nextOrder(), fields.time ?? 0) } = fields;
+      const { key = this.#host.session.createKey(), order = Math.max(this.#nextOrder(), fields.time ?? 0) } = fields;
       if (this.#entries.has(key)) continue;
-      const action = { text: '', ...fields, key, order, account: storage.account, cluster: this.#host.getCluster() };
+      const action = { text: '', ...fields, key, order, account: storage.account, cluster: this.#host.session.cluster };
       Object.assign(action, { typedAt: fields.typedAt ?? Date.now(), tab: this.#claim(action) });
-      this.#entries.set(key, { action, isStored: this.#save(action), isDelayed: !this.#host.isServed(), due: 0, resolve });
+      this.#entries.set(key, { action, isStored: this.#save(action), isDelayed: !this.#host.session.isServed, due: 0, resolve });
     }
     this.#announce();
     this.pump();
@@ -367,8 +377,8 @@ export class Outbox {
     return {
       signal,
       ask: (fields, done, key = entry.action.key) => {
-        const onReply = (/** @type {Reply} */ reply) => (reply.isForNow ? postpone(this.#host.now() + RETRY_AFTER) : done(reply));
-        if (!signal.aborted) this.#host.ask(fields, onReply, { key, isOnce: true, lost: () => postpone(0) });
+        const onReply = (/** @type {Reply} */ reply) => (reply.isForNow ? postpone(this.#host.session.now + RETRY_AFTER) : done(reply));
+        if (!signal.aborted) this.#host.session.ask(fields, onReply, { key, isOnce: true, lost: () => postpone(0) });
       },
     };
   }

@@ -4,6 +4,9 @@
 import { chatOf, message } from '../connection/wire.js';
 import { addressOfMessage } from './text/message-links.js';
 
+/** @import { Line } from '../connection/wire.js' */
+/** @import { Store } from './store.js' */
+
 /** A quote in view is fetched again after this time, because only the members of a room are told of its edits and erasures. */
 const FRESH_FOR = 30_000;
 const ASKING_MAX = 10;
@@ -22,9 +25,9 @@ export class Quotes {
   /** The ids of the quotes that are in view. @type {number[]} */
   inView = [];
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'changed' | 'chats' | 'me' | 'session'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /**
@@ -40,13 +43,13 @@ export class Quotes {
 
   /** The address at which this account reads a message. @param {Line} line */
   addressOf(line) {
-    const { chats, me } = this.talk;
+    const { chats, me } = this.store;
     return addressOfMessage(chatOf(line, me), line.id, chats.all.has(line.to));
   }
 
   /** Fetches the quotes in view that are missing or old. */
   tick() {
-    const { now } = this.talk;
+    const { now } = this.store.session;
     for (const id of this.inView) {
       if (this.#asking >= ASKING_MAX) return;
       if (now - (this.#entries.get(id)?.askedAt ?? -Infinity) >= FRESH_FOR) this.#fetch(id);
@@ -55,18 +58,18 @@ export class Quotes {
 
   /** @param {number} id */
   #fetch(id) {
-    const entry = { line: this.#entries.get(id)?.line, askedAt: this.talk.now };
+    const entry = { line: this.#entries.get(id)?.line, askedAt: this.store.session.now };
     this.#entries.delete(id);
     this.#entries.set(id, entry);
     if (this.#entries.size > CACHED_MAX) this.#entries.delete([...this.#entries.keys()][0]);
     this.#asking++;
-    this.talk.ask(
+    this.store.session.ask(
       ['thread', id, id + 1, 1],
       ({ data }) => {
         this.#asking--;
         const before = JSON.stringify(entry.line);
         entry.line = data.map(message).find((line) => line.id === id) ?? null;
-        if (JSON.stringify(entry.line) !== before) this.talk.shell.changed();
+        if (JSON.stringify(entry.line) !== before) this.store.changed();
       },
       { isQuiet: true, lost: () => this.#asking-- },
     );

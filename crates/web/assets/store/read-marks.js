@@ -3,6 +3,9 @@
 
 import { COUNTED_MAX } from './order.js';
 
+/** @import { Chat } from './chats.js' */
+/** @import { Store } from './store.js' */
+
 /** `read` is sent at most so often. */
 const READ_EVERY = 1000;
 
@@ -27,9 +30,14 @@ export class Marks {
   /** What came while the page was asleep or without a connection is not counted yet. */
   isBehind = false;
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'activity' | 'changed' | 'chats' | 'logs' | 'me' | 'session' | 'threads' | 'unreadMarks'>} store */
+  constructor(store) {
+    this.store = store;
+  }
+
+  /** Whether the *New* line is known. */
+  get isCurrent() {
+    return this.mark !== undefined;
   }
 
   get mark() {
@@ -43,19 +51,20 @@ export class Marks {
   /** Another chat is open. */
   open() {
     this.visit = new Visit();
-    if (this.talk.chats.isListed) this.onListed();
+    if (this.store.chats.isListed) this.onListed();
     this.returnToMark();
   }
 
   /** The counts of the chats are known. */
   onListed() {
     this.visit.mark ??= this.unseen();
-    this.visit.readBefore ??= this.talk.chats.get(this.talk.open)?.read;
+    this.visit.readBefore ??= this.store.chats.get(this.store.chats.open)?.read;
   }
 
   /** Puts the *New* line where the person has marked the open chat as unread, and removes that mark. */
   returnToMark() {
-    const { open, unreadMarks } = this.talk;
+    const { unreadMarks } = this.store;
+    const { open } = this.store.chats;
     const marked = unreadMarks.all.get(open);
     if (!marked) return;
     this.mark = Math.min(marked - 1, this.unseen());
@@ -64,7 +73,9 @@ export class Marks {
 
   /** Whether the open chat has no unread message before this one. @param {number} id */
   isReadBefore(id) {
-    const { chats, log, me, open } = this.talk;
+    const { chats, me } = this.store;
+    const log = this.store.logs.shown;
+    const { open } = this.store.chats;
     const { read = 0, unread = 0 } = chats.get(open) ?? {};
     return (
       !unread ||
@@ -73,24 +84,27 @@ export class Marks {
   }
 
   tick() {
-    if (this.toRead && this.talk.now - this.readAt >= READ_EVERY) this.tellRead();
+    if (this.toRead && this.store.session.now - this.readAt >= READ_EVERY) this.tellRead();
   }
 
   /** The newest line of the open chat is in view. */
   see() {
-    const { talk } = this;
-    const chat = talk.chats.get(talk.open);
-    const log = talk.log;
-    if (!talk.isIn || !chat || !log?.isLive || log.asked || this.isBehind || this.mark === undefined) return;
-    const endsFolded = talk.threads.folds(chat.name) && chat.newest > Math.max(chat.read, log.newest);
+    const { store } = this;
+    const chat = store.chats.get(store.chats.open);
+    const log = store.logs.shown;
+    if (!store.session.isLoggedIn || !chat || !log?.isLive || log.asked || this.isBehind || this.mark === undefined) return;
+    const endsFolded = store.threads.folds(chat.name) && chat.newest > Math.max(chat.read, log.newest);
     if (chat.unread || endsFolded) this.advance(chat, chat.newest, 0);
   }
 
   /** The person has read from the *New* line down to this message. @param {number} id */
   seeUpTo(id) {
-    const { chats, isIn, log, me, open } = this.talk;
+    const { chats, me } = this.store;
+    const { isLoggedIn } = this.store.session;
+    const log = this.store.logs.shown;
+    const { open } = this.store.chats;
     const chat = chats.get(open);
-    if (!isIn || !chat?.unread || this.isBehind || !log?.covers(chat.read + 1)) return;
+    if (!isLoggedIn || !chat?.unread || this.isBehind || !log?.covers(chat.read + 1)) return;
     const passed = log.lines.filter((line) => line.from && line.from !== me && line.id > chat.read && line.id <= id).length;
     // A count at the limit stands for any number. Only the end of the chat shows that nothing is left.
     if (passed) this.advance(chat, id, chat.unread > COUNTED_MAX ? chat.unread : Math.max(1, chat.unread - passed));
@@ -101,30 +115,30 @@ export class Marks {
     Object.assign(chat, { read, unread });
     this.toRead = chat;
     this.visit.seen = read;
-    this.talk.shell.changed();
+    this.store.changed();
   }
 
   /** Marks all chats and all items of the activity as read. */
   markAllRead() {
-    const { talk } = this;
-    const items = [...talk.activity.unseen.values()];
-    for (const chat of talk.chats.all.values()) {
+    const { store } = this;
+    const items = [...store.activity.unseen.values()];
+    for (const chat of store.chats.all.values()) {
       const own = items.filter((item) => item.chat === chat.name).map(({ id }) => id);
       if (!chat.unread && !own.length) continue;
       const newest = Math.max(chat.newest, ...own);
-      talk.act(['read', chat.name, newest], () => {
-        const listed = talk.chats.get(chat.name);
-        if (listed) talk.chats.wasRead(listed, newest);
-        talk.activity.forget(own);
+      store.session.act(['read', chat.name, newest], () => {
+        const listed = store.chats.get(chat.name);
+        if (listed) store.chats.wasRead(listed, newest);
+        store.activity.forget(own);
       });
     }
-    for (const chat of talk.unreadMarks.all.keys()) talk.unreadMarks.set(chat);
-    talk.shell.changed();
+    for (const chat of store.unreadMarks.all.keys()) store.unreadMarks.set(chat);
+    store.changed();
   }
 
   /** Up to where the open chat was read, if there is more. */
   unseen() {
-    const chat = this.talk.chats.get(this.talk.open);
+    const chat = this.store.chats.get(this.store.chats.open);
     return chat?.unread && chat.newest > this.visit.seen ? Math.max(chat.read, this.visit.seen) : Infinity;
   }
 
@@ -132,7 +146,7 @@ export class Marks {
   miss() {
     if (this.mark !== Infinity || this.unseen() === Infinity) return;
     this.mark = this.unseen();
-    this.talk.shell.changed();
+    this.store.changed();
   }
 
   /** The window has the focus again: what came meanwhile is below the unread line. */
@@ -142,7 +156,7 @@ export class Marks {
 
   /** The page has a connection again, or has slept. What came meanwhile was not seen, even if the window has had the focus. */
   resume() {
-    const { chats } = this.talk;
+    const { chats } = this.store;
     if (this.isBehind || !chats.isListed) return chats.list();
     this.isBehind = true;
     chats.list(() => {
@@ -152,31 +166,31 @@ export class Marks {
   }
 
   tellRead() {
-    const { talk } = this;
+    const { store } = this;
     const { name, read } = /** @type {Chat} */ (this.toRead);
-    Object.assign(this, { toRead: null, readAt: talk.now });
-    if (!talk.isIn) return;
-    this.send(talk.threads.folds(name) ? 'skim' : 'read', name, read);
+    Object.assign(this, { toRead: null, readAt: store.session.now });
+    if (!store.session.isLoggedIn) return;
+    this.send(store.threads.folds(name) ? 'skim' : 'read', name, read);
   }
 
   /** Unlike `read`, `skim` leaves the items of the activity new. @param {'read' | 'skim'} op @param {string} name @param {number} read */
   send(op, name, read) {
-    const { talk } = this;
+    const { store } = this;
     const done = () => {
       // A list of chats that was asked for before has brought the old mark back.
-      const chat = talk.chats.get(name);
+      const chat = store.chats.get(name);
       if (!chat || chat.read >= read) return;
-      talk.chats.wasRead(chat, read);
-      talk.shell.changed();
+      store.chats.wasRead(chat, read);
+      store.changed();
     };
-    talk.ask([op, name, read], done, { isQuiet: true });
+    store.session.ask([op, name, read], done, { isQuiet: true });
   }
 
   /** The open chat counts as unread from this message on, until it is opened again. @param {number} id */
   markUnread(id) {
-    const { talk } = this;
-    talk.unreadMarks.set(talk.open, id);
+    const { store } = this;
+    store.unreadMarks.set(store.chats.open, id);
     this.mark = id - 1;
-    talk.shell.changed();
+    store.changed();
   }
 }

@@ -2,6 +2,11 @@
 // The newest lines of some chats, stored in the browser: they can be read while no replica answers for them. A line is stored whole, or
 // not at all.
 
+/** @import { Line } from '../connection/wire.js' */
+/** @import { Item } from './item-types.js' */
+/** @import { Keep } from './keep.js' */
+/** @import { Log } from './log.js' */
+
 const CHATS = 20;
 const LINES = 30;
 /** The characters of a chat's lines, and of its folded replies. All chats together leave room in the storage for the outbox. */

@@ -3,6 +3,9 @@
 
 import { LIMITS } from './action-limits.js';
 
+/** @import { Action, ActionKind } from './action-types.js' */
+/** @import { Store } from './store.js' */
+
 export class Stars {
   /** @type {Set<string>} */
   #stored = new Set();
@@ -27,9 +30,9 @@ export class Stars {
     },
   };
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'outbox' | 'session'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /** @returns {Set<string>} */
@@ -41,7 +44,7 @@ export class Stars {
 
   fetch() {
     this.#overtaking.clear();
-    this.talk.ask(['star'], ({ code, data }) => {
+    this.store.session.ask(['star'], ({ code, data }) => {
       if (code) return;
       this.#stored = new Set(data.map(([, chat]) => chat));
       this.#overtaking.forEach((isOn, chat) => this.learn(chat, isOn));
@@ -50,7 +53,7 @@ export class Stars {
 
   /** @param {string} chat @param {boolean} isOn */
   set(chat, isOn) {
-    this.talk.outbox.add({ kind: 'star', chat, isOn });
+    this.store.outbox.add({ kind: 'star', chat, isOn });
   }
 
   /** @param {string} chat @param {boolean} isOn */

@@ -5,6 +5,15 @@
 import { LIMITS } from './action-limits.js';
 import { Log } from './log.js';
 
+/** @import { ActionKind } from './action-types.js' */
+/** @import { Item } from './item-types.js' */
+/** @import { Store } from './store.js' */
+
+/**
+ * `newest` and `time` are those of the last reply, and `names` begins with its sender.
+ * @typedef {{ replies: number, newest: number, time: number, names: string[], isFollowing?: boolean }} ThreadSummary
+ */
+
 /** The most ids that the request `threads` takes. */
 const IDS_MAX = 100;
 /** With more summaries, all are forgotten when a chat is opened. */
@@ -38,9 +47,9 @@ export class Threads {
     },
   };
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'activity' | 'chats' | 'logs' | 'marks' | 'me' | 'outbox' | 'session'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /** Whether the replies in a chat stay in their threads. @param {string} chat */
@@ -54,18 +63,18 @@ export class Threads {
 
   /** Opens the thread that contains a message of the open chat, at that message or else at its end. @param {number} id */
   open(id, isAtEnd = false) {
-    const { talk } = this;
+    const { store } = this;
     this.close();
     this.counted.delete(id);
-    this.log = new Log(talk.open, isAtEnd ? undefined : id, talk.log?.findRoot(id) ?? id);
+    this.log = new Log(store.chats.open, isAtEnd ? undefined : id, store.logs.shown?.findRoot(id) ?? id);
     this.problem = '';
-    if (!talk.isIn || !talk.hasQuorum) this.copyFromChat(this.log);
-    if (talk.isIn) talk.logs.reload(this.log);
+    if (!store.session.isServed) this.copyFromChat(this.log);
+    if (store.session.isLoggedIn) store.logs.reload(this.log);
   }
 
   close() {
     const { log } = this;
-    const chat = log && this.folds(log.chat) && this.talk.logs.get(log.chat);
+    const chat = log && this.folds(log.chat) && this.store.logs.get(log.chat);
     if (chat) chat.fold(log.lines.filter(({ id }) => id !== log.root));
     this.log = undefined;
   }
@@ -78,38 +87,38 @@ export class Threads {
 
   /** Finds the root of a message that the open chat does not show, or 0 if it is in no thread. @param {number} id @param {(root: number) => void} done */
   findRoot(id, done) {
-    const { talk } = this;
-    const { open } = talk;
-    if (!this.folds(open) || !talk.isIn) return done(0);
-    talk.ask(['threads', id], ({ data }) => open === talk.open && done(Number(data[0]?.[1] ?? 0)));
+    const { store } = this;
+    const { open } = store.chats;
+    if (!this.folds(open) || !store.session.isLoggedIn) return done(0);
+    store.session.ask(['threads', id], ({ data }) => open === store.chats.open && done(Number(data[0]?.[1] ?? 0)));
   }
 
   /** Up to where the replies of a thread in the open chat do not look new. @param {number} root */
   readUpTo(root) {
-    return Math.max(this.talk.marks.visit.readBefore ?? Infinity, this.shown.get(root) ?? 0);
+    return Math.max(this.store.marks.visit.readBefore ?? Infinity, this.shown.get(root) ?? 0);
   }
 
   /** Finds a thread's first new reply, if it has one. @param {number} root @param {boolean | undefined} isUnread @param {(id?: number) => void} done */
   findFirstNew(root, isUnread, done) {
-    const { talk } = this;
-    const { visit } = talk.marks;
-    const [item] = talk.activity.inThread(root);
-    if (item || !isUnread || talk.state !== 'connected') return done(item);
-    talk.ask(
+    const { store } = this;
+    const { visit } = store.marks;
+    const [item] = store.activity.inThread(root);
+    if (item || !isUnread || !store.session.isServed) return done(item);
+    store.session.ask(
       ['thread', root, `>${this.readUpTo(root)}`, 1],
-      ({ data }) => visit === talk.marks.visit && done(Number(data[0]?.[1]) || undefined),
+      ({ data }) => visit === store.marks.visit && done(Number(data[0]?.[1]) || undefined),
       { isOnce: true },
     );
   }
 
   /** @param {number} root @param {boolean} follows */
   setFollowing(root, follows) {
-    this.talk.outbox.add({ kind: 'follow', chat: this.talk.open, target: root, isOn: follows });
+    this.store.outbox.add({ kind: 'follow', chat: this.store.chats.open, target: root, isOn: follows });
   }
 
   /** Fills a thread with what the chat has of it, while no replica can send it. @param {Log} log */
   copyFromChat(log) {
-    const chat = this.talk.log ?? new Log();
+    const chat = this.store.logs.shown ?? new Log();
     const root = chat.originals.get(log.root);
     log.about = structuredClone(chat.about);
     for (const line of [...(root ? [root] : []), ...chat.unfolded]) log.offer(line);
@@ -133,18 +142,18 @@ export class Threads {
 
   /** A message of the open chat has a new reply. @param {number} original */
   onReply(original) {
-    const { talk, log } = this;
+    const { store, log } = this;
     if (this.answered.size >= IDS_MAX) this.recount();
     else this.answered.add(original);
     // Only the server knows whether the original is in the part of the thread that is not loaded.
-    if (log?.isLive && original > log.root && original < Number(log.from)) talk.logs.checkNext(log.chat);
+    if (log?.isLive && original > log.root && original < Number(log.from)) store.logs.checkNext(log.chat);
   }
 
   /** If an erased message had replies, one of those takes its place in the room. @param {string} chat @param {number[]} ids */
   onErased(chat, ids) {
     const hadNone = (/** @type {number} */ id) =>
       this.counted.has(id) && !this.isCounting && !this.answered.size && !this.summaries.get(id)?.replies;
-    if (this.folds(chat) && this.talk.logs.get(chat) && !ids.every(hadNone)) this.talk.logs.checkNext(chat);
+    if (this.folds(chat) && this.store.logs.get(chat) && !ids.every(hadNone)) this.store.logs.checkNext(chat);
   }
 
   /** Any count may have changed. */
@@ -155,7 +164,7 @@ export class Threads {
 
   /** Adds to the rows of the open chat what is known about their threads. @param {Log} log @param {Item[]} rows */
   annotate(log, rows) {
-    const { activity, me } = this.talk;
+    const { activity, me } = this.store;
     const folds = this.folds(log.chat);
     // Such a log has all replies to its lines.
     if (log.isLive && !folds) return;
@@ -179,14 +188,14 @@ export class Threads {
 
   /** Fetches those summaries that are missing or out of date. @param {number[]} roots @param {boolean} withDetails */
   fetchSummaries(roots, withDetails) {
-    if (!this.talk.isIn || this.isCounting) return;
+    if (!this.store.session.isLoggedIn || this.isCounting) return;
     this.counted = new Set(roots.filter((id) => this.counted.has(id)));
     const ids = [...this.answered, ...roots.filter((id) => !this.counted.has(id)).reverse()].slice(0, IDS_MAX);
     if (!ids.length) return;
     this.answered.clear();
     for (const id of ids) this.counted.add(id);
     this.isCounting = true;
-    this.talk.ask(
+    this.store.session.ask(
       ['threads', ids.join(','), ...(withDetails ? ['details'] : [])],
       ({ code, data }) => {
         this.isCounting = false;

@@ -1,6 +1,9 @@
 // @ts-check
 // The chats that the person has marked as unread, each with the first message to read again. The cluster keeps the marks. Pure.
 
+/** @import { Action } from './action-types.js' */
+/** @import { Store } from './store.js' */
+
 export class UnreadMarks {
   /** @type {Map<string, number>} */
   stored = new Map();
@@ -8,9 +11,9 @@ export class UnreadMarks {
   /** The changes that are in the outbox. @type {Action[]} */
   waiting = [];
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'marks' | 'outbox' | 'session'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /** @returns {Map<string, number>} */
@@ -24,16 +27,16 @@ export class UnreadMarks {
   }
 
   fetch() {
-    this.talk.ask(['unread'], ({ data }) => {
+    this.store.session.ask(['unread'], ({ data }) => {
       this.stored = new Map(data.map(([, chat, id]) => [chat, Number(id)]));
-      if (!this.isKnown) this.talk.marks.returnToMark();
+      if (!this.isKnown) this.store.marks.returnToMark();
       this.isKnown = true;
     });
   }
 
   /** Sets a chat's mark, or removes it without an id. @param {string} chat @param {number} [id] */
   set(chat, id) {
-    this.talk.outbox.add({ kind: 'unread', chat, target: id });
+    this.store.outbox.add({ kind: 'unread', chat, target: id });
   }
 
   /** @param {string} chat @param {number | undefined} id */

@@ -4,23 +4,24 @@
 import { PAGER } from '../connection/wire.js';
 import { assignColours } from './colours.js';
 import { icon } from './icons.js';
+import { hasChanged } from '../store/inputs.js';
+
+/** @import { Store } from '../store/store.js' */
 
 /** What follows a name, such as pronouns or a job title. */
 const REMARK = /\s*[(|[].*|\s[-–—·/]\s.*/;
 
 /** @type {(name: string) => string} */
 let displayNameOf = () => '';
-/** Returns the URL of a person's picture, or an empty string. @type {(name: string) => string} */
-let faceOf = () => '';
+/** `find` returns the URL of a person's picture, or an empty string. `list` returns all that it depends on. @type {{ find(name: string): string, list(): unknown }} */
+let faces = { find: () => '', list() {} };
 let colourOf = assignColours([]);
-/** The accounts from which the colours were assigned. @type {Set<string> | undefined} */
+/** The accounts from which the colours were assigned. @type {ReadonlySet<string> | undefined} */
 let team;
-/** The version of the people from which the avatars were painted. */
-let paintedVersion = 0;
 
-/** @param {typeof faceOf} find */
-export function useFaces(find) {
-  faceOf = find;
+/** @param {typeof faces} source */
+export function useFaces(source) {
+  faces = source;
 }
 
 /** Returns the first letter of a name, and that of its last word: `anna.kim` gives `AK`. @param {string} name */
@@ -58,7 +59,7 @@ function paintFace(element, src) {
 function paint(element) {
   const { dataset, style } = element;
   const name = `${dataset.account}`;
-  paintFace(element, faceOf(name));
+  paintFace(element, faces.find(name));
   const initials = initialsOf(displayNameOf(name) || name);
   const { ground, ink } = colourOf(name);
   if (dataset.initials !== initials) dataset.initials = initials;
@@ -67,13 +68,12 @@ function paint(element) {
   style.color = ink;
 }
 
-/** Updates all avatars of the page, if the team or a name has changed. @param {Store} talk */
-export function drawAvatars(talk) {
-  displayNameOf = (name) => talk.people.get(name).displayName;
-  if (team === talk.directory.people && paintedVersion === talk.people.version) return;
-  paintedVersion = talk.people.version;
-  if (team !== talk.directory.people) {
-    team = talk.directory.people;
+/** Updates all avatars of the page, if the team or a name has changed. @param {Pick<Store, 'directory' | 'people'>} store */
+export function drawAvatars(store) {
+  displayNameOf = (name) => store.people.get(name).displayName;
+  if (!hasChanged(document, [store.directory.people, store.people.names, faces.list()])) return;
+  if (team !== store.directory.people) {
+    team = store.directory.people;
     colourOf = assignColours(team);
   }
   for (const element of document.querySelectorAll('.avatar[data-account]')) paint(/** @type {HTMLElement} */ (element));

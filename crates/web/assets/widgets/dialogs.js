@@ -6,6 +6,8 @@ import { findEmoji } from '../store/text/emoji.js';
 import { icon } from './icons.js';
 import { listChoices } from './suggestions.js';
 
+/** @import { Texts } from '../connection/wire.js' */
+
 /** Emoji in a row, as in `style.css`. */
 const COLUMNS = 7;
 /** The distance of a popover from its button, and from the edges of the window. */
@@ -67,6 +69,12 @@ export const question = (title, action, fields = [], note = '', isDestructive = 
 export const confirmLoss = (title, action, note) => question(title, action, [], note, true);
 
 export const help = () => showDialog('help', 'Help', $('manual').content.cloneNode(true));
+
+/** Adds a command of a feature to the help. @param {string} purpose @param {string} example */
+export function addHelp(purpose, example) {
+  const row = el('tr', {}, el('th', { scope: 'row' }, purpose), el('td', {}, el('code', {}, example)));
+  $('manual').content.getElementById('featurehelp')?.before(row);
+}
 
 /** Moves a dialog above a button, or below it if there is no room. @param {HTMLElement} dialog @param {DOMRect} button */
 function placeAt({ style, offsetWidth, offsetHeight }, button) {

@@ -54,3 +54,27 @@ export function showRequestForm(title, action, parts, send) {
   });
   return dialog;
 }
+
+/** @param {string[]} values @param {string} value @param {(value: string) => string} [describe] */
+export function choice(values, value, describe = (text) => text) {
+  const select = el('select', {}, ...[...new Set(values)].map((one) => el('option', { value: one }, describe(one))));
+  select.value = value;
+  return select;
+}
+
+/** @param {Node[]} fields */
+export const pair = (...fields) => el('div', { className: 'pair' }, ...fields);
+
+/** Shows a form that stays open until `save` reports no problem. @param {string} title @param {string} action @param {Node[]} parts @param {() => Promise<string>} save */
+export function showSavingForm(title, action, parts, save) {
+  const error = el('p', { className: 'error', role: 'alert' });
+  const shown = showForm(title, action, [...parts, error]);
+  shown.dialog.classList.add('wide');
+  onSubmit(shown.form, shown.submit, error, async () => {
+    const problem = await save();
+    if (problem) requestAnimationFrame(() => shown.submit.scrollIntoView({ block: 'nearest' }));
+    else shown.dialog.close();
+    return problem;
+  });
+  return shown;
+}

@@ -1,6 +1,8 @@
 // @ts-check
 // The icons of the interface, as strokes on a grid of 20 by 20.
 
+/** @import { Texts } from '../connection/wire.js' */
+
 const SVG = 'http://www.w3.org/2000/svg';
 
 /** @type {Texts} */
@@ -18,7 +20,6 @@ const PATHS = {
   file: 'M11.5 2.5h-7v15h11v-11zM11.5 2.5v4h4M7.5 11h5M7.5 14h5',
   hash: 'M8.2 3.5l-1.6 13M13.4 3.5l-1.6 13M4 7.5h12.5M3.5 12.5H16',
   help: 'M10 2.5a7.5 7.5 0 1 0 .01 0M7.8 8a2.2 2.2 0 1 1 3.3 1.9c-.7.4-1.1.8-1.1 1.5M10 14v.1',
-  later: 'M5 3h10v14.5L10 14l-5 3.5z',
   link: 'M8 12l4-4M9 5.5l1.2-1.2a3.9 3.9 0 0 1 5.5 5.5L14.5 11M11 14.5l-1.2 1.2a3.9 3.9 0 0 1-5.5-5.5L5.5 9',
   lock: 'M5.5 9h9a1 1 0 0 1 1 1v6a1 1 0 0 1-1 1h-9a1 1 0 0 1-1-1v-6a1 1 0 0 1 1-1M7 9V6a3 3 0 0 1 6 0v3',
   menu: 'M4.5 9.5v1M10 9.5v1M15.5 9.5v1',
@@ -40,6 +41,9 @@ const PATHS = {
   up: 'M6 12l4-4 4 4',
   warning: 'M10 3l8 14H2zM10 8.5v3.5M10 14.4v.1',
 };
+
+/** Adds the icons of a feature. @param {Texts} paths */
+export const defineIcons = (paths) => Object.assign(PATHS, paths);
 
 /** Creates an icon. Screen readers skip it, unless it has a `label`. @param {string} name @param {string} [label] */
 export function icon(name, label) {

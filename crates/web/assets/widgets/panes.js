@@ -3,10 +3,20 @@
 
 import { $ } from './dom.js';
 
+/** @import { Action } from '../store/action-types.js' */
+/** @import { Attached } from '../store/item-types.js' */
+/** @import { Store } from '../store/store.js' */
+/** @import { Page } from './dom.js' */
+
+/**
+ * Messages whose pictures can be paged through, and the element that scrolls them. A pane is one.
+ * @typedef {{ log?: { lines: { id: number }[], about: Map<number, { file?: Attached }> }, part(id: 'log'): HTMLElement }} Gallery
+ */
+
 export class Pane {
-  /** @param {Store} talk @param {boolean} isThread */
-  constructor(talk, isThread) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'chats' | 'logs' | 'messages' | 'outbox' | 'threads'>} store @param {boolean} isThread */
+  constructor(store, isThread) {
+    this.store = store;
     this.isThread = isThread;
   }
 
@@ -16,19 +26,20 @@ export class Pane {
   }
 
   get log() {
-    return this.isThread ? this.talk.threads.log : this.talk.log;
+    return this.isThread ? this.store.threads.log : this.store.logs.shown;
   }
 
   /** Names what it shows, for drafts and waiting files. It is empty while the pane is closed. */
   get key() {
-    if (!this.isThread) return this.talk.open;
+    if (!this.isThread) return this.store.chats.open;
     return this.log ? `${this.log.chat} ${this.log.root}` : '';
   }
 
   /** Whether a message or a file in the outbox is shown here. @param {Action} action */
   shows(action) {
     const { chat, thread, isBroadcast } = action;
-    const { open, outbox, threads } = this.talk;
+    const { outbox, threads } = this.store;
+    const { open } = this.store.chats;
     // Its ids would lead to other messages.
     if (chat !== open || outbox.isOutdated(action)) return false;
     if (this.isThread) return Boolean(thread) && thread === this.log?.root;
@@ -38,7 +49,7 @@ export class Pane {
 
   /** Its messages that wait or were refused. */
   get unsent() {
-    return this.talk.messages.listUnsent(this.talk.open).filter((action) => this.shows(action));
+    return this.store.messages.listUnsent(this.store.chats.open).filter((action) => this.shows(action));
   }
 
   /** Whether its next message is also sent to the room. */
@@ -48,6 +59,6 @@ export class Pane {
 
   /** In a narrow window, the thread covers the chat. */
   get isVisible() {
-    return Boolean(this.key) && getComputedStyle(this.part('log')).visibility === 'visible';
+    return Boolean(this.key && this.part('log').offsetParent) && getComputedStyle(this.part('log')).visibility === 'visible';
   }
 }

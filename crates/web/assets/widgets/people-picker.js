@@ -10,6 +10,9 @@ import { all, button, el, put, said, sync } from './dom.js';
 import { icon } from './icons.js';
 import { onKey, steer } from './suggestions.js';
 
+/** @import { Store } from '../store/store.js' */
+/** @import { Row } from './dom.js' */
+
 /** The list offers at most this many people. */
 const OFFERED_MAX = 50;
 const SEPARATOR = /[\s,;]+/;
@@ -23,9 +26,9 @@ export const splitNames = (typed) =>
 
 /**
  * `names` returns the chosen people, including a name that is typed but not yet a chip.
- * @param {Store} talk @param {string[]} excluded the people who are not offered @param {() => void} [changed] is called when the choice changes
+ * @param {Pick<Store, 'directory' | 'me' | 'people' | 'search' | 'session'>} store @param {string[]} excluded the people who are not offered @param {() => void} [changed] is called when the choice changes
  */
-export function makePeoplePicker(talk, excluded, changed) {
+export function makePeoplePicker(store, excluded, changed) {
   /** @type {Set<string>} */
   const chosen = new Set();
   /** The server's matches for what is typed. @type {string[]} */
@@ -35,9 +38,9 @@ export function makePeoplePicker(talk, excluded, changed) {
   // A click leaves the focus in the field.
   const list = el('div', { role: 'listbox', ariaLabel: 'Suggestions', tabIndex: 0, onmousedown: () => false });
   const empty = el('p', { className: 'hint' });
-  const known = () => [...new Set([...talk.directory.people, ...matches])];
+  const known = () => [...new Set([...store.directory.people, ...matches])];
   /** Whether the field has several words that begin a display name. A space then does not end a name. */
-  const isFullName = () => /\S\s/.test(field.value) && known().some((name) => matchesDisplayName(talk.people.peek(name), field.value));
+  const isFullName = () => /\S\s/.test(field.value) && known().some((name) => matchesDisplayName(store.people.peek(name), field.value));
   const typed = () => (isFullName() ? foldName(field.value.trim()) : (splitNames(field.value)[0] ?? ''));
   const rows = () => all('p', list);
   const { mark } = steer(field, rows, () => (typed() ? rows()[0] : undefined));
@@ -64,18 +67,18 @@ export function makePeoplePicker(talk, excluded, changed) {
   }
 
   /** @param {Row} row a chip or an option @param {{ key: string }} person */
-  const updateName = (row, { key }) => drawName(row.children[1], talk.people.get(key));
+  const updateName = (row, { key }) => drawName(row.children[1], store.people.get(key));
 
   function draw() {
     const word = typed();
-    const isMatch = (/** @type {string} */ name) => fold(name).includes(fold(word)) || talk.people.matches(name, word);
-    const isOffered = (/** @type {string} */ name) => isMatch(name) && name !== talk.me && !chosen.has(name) && !excluded.includes(name);
+    const isMatch = (/** @type {string} */ name) => fold(name).includes(fold(word)) || store.people.matches(name, word);
+    const isOffered = (/** @type {string} */ name) => isMatch(name) && name !== store.me && !chosen.has(name) && !excluded.includes(name);
     const rank = (/** @type {string} */ name) => (name === word ? 0 : name.startsWith(word) ? 1 : 2);
     const offered = [];
     for (const name of known()
       .filter(isOffered)
       .sort((a, b) => rank(a) - rank(b))) {
-      if (offered.length < OFFERED_MAX && talk.directory.isReachable(name)) offered.push(name);
+      if (offered.length < OFFERED_MAX && store.directory.isReachable(name)) offered.push(name);
     }
     sync(
       chips,
@@ -100,7 +103,7 @@ export function makePeoplePicker(talk, excluded, changed) {
     if (words.length > 1 && !isFullName()) choose(splitNames(words.slice(0, -1).join(' ')), words.at(-1));
     const word = typed();
     if (word) {
-      talk.search.people(word, (names) => {
+      store.search.people(word, (names) => {
         if (word !== typed()) return;
         matches = names.filter((name) => !name.startsWith('#'));
         draw();
@@ -119,10 +122,10 @@ export function makePeoplePicker(talk, excluded, changed) {
     else return false;
     return true;
   });
-  if (talk.isIn) {
-    talk.directory.fetchPeople(async () => {
+  if (store.session.isLoggedIn) {
+    store.directory.fetchPeople(async () => {
       draw();
-      await talk.people.lookUp(known().slice(0, OFFERED_MAX));
+      await store.people.lookUp(known().slice(0, OFFERED_MAX));
       draw();
     });
   }
@@ -134,6 +137,6 @@ export function makePeoplePicker(talk, excluded, changed) {
     el('div', { className: 'entry' }, chips, field),
     el('div', { className: 'offers' }, list, empty),
   );
-  const names = () => [...new Set([...chosen, ...splitNames(field.value)])].filter((name) => name !== talk.me);
+  const names = () => [...new Set([...chosen, ...splitNames(field.value)])].filter((name) => name !== store.me);
   return { element, field, names, draw };
 }

@@ -5,21 +5,25 @@
 // message arrives, changes or is erased.
 
 import { PAGER, chatOf, inside } from '../connection/wire.js';
-import { clock, shortDay } from '../store/log.js';
 import { directionOf } from '../store/text/direction.js';
 import { listMessageLinks } from '../store/text/message-links.js';
 import { toPlainText } from '../store/text/text.js';
 import { avatar } from './avatar.js';
 import { drawName } from './person-name.js';
+import { clock, shortDay } from '../store/dates.js';
+import { hasChanged } from '../store/inputs.js';
+
+/** @import { Line } from '../connection/wire.js' */
+/** @import { Store } from '../store/store.js' */
 
 /** @typedef {import('../store/text/message-links.js').MessageLink} MessageLink */
 
 /** More of a text does not fit into a quote. */
 const LETTERS_MAX = 400;
 
-/** @type {{ talk: Store, listSites: () => string[], observer: IntersectionObserver } | undefined} */
+/** @type {{ store: Parameters<typeof fill>[1], listSites: () => string[], observer: IntersectionObserver } | undefined} */
 let page;
-/** What each quote is for: a link, and who has written that. `shown` stands for its content. @type {WeakMap<Element, MessageLink & { by: string, shown?: string }>} */
+/** What each quote is for: a link, and who has written that.  @type {WeakMap<Element, MessageLink & { by: string }>} */
 const links = new WeakMap();
 
 /** @param {string} tag @param {string} className @param {string} [textContent] */
@@ -34,41 +38,38 @@ export function makeQuotes({ from, text }) {
     // The link in the text is the stop of the Tab key.
     const element = Object.assign(make('a', 'linked-message'), { tabIndex: -1 });
     links.set(element, { ...link, by: from });
-    fill(element, page.talk);
+    fill(element, page.store);
     group.append(element);
   }
   page.observer.observe(group);
   return [group];
 }
 
-/** Whether the reader has access to the chat of a link, as far as the page knows. @param {Store} talk @param {{ chat: string, by: string }} link */
+/** Whether the reader has access to the chat of a link, as far as the page knows. @param {Pick<Store, 'chats' | 'directory' | 'me'>} store @param {{ chat: string, by: string }} link */
 function hasAccess({ chats, directory, me }, { chat, by }) {
   if (!chat.startsWith('#')) return chat === me || by === me || by === PAGER;
   return chats.all.has(chat) || directory.rooms.get(chat)?.isPrivate === false;
 }
 
-/** @param {HTMLElement} element @param {Store} talk */
-function fill(element, talk) {
+/** @param {HTMLElement} element @param {Pick<Store, 'chats' | 'directory' | 'groups' | 'me' | 'people' | 'quotes'>} store */
+function fill(element, store) {
   const link = links.get(element);
   if (!link) return;
-  const line = talk.quotes.find(link);
+  const line = store.quotes.find(link);
   if (!line) {
-    const note = hasAccess(talk, link) ? (line === null ? 'This message does not exist any more.' : '…') : '';
-    if (link.shown === note) return;
-    link.shown = note;
+    const note = hasAccess(store, link) ? (line === null ? 'This message does not exist any more.' : '…') : '';
+    if (!hasChanged(element, note)) return;
     element.hidden = !note;
     element.removeAttribute('href');
     element.replaceChildren(note);
     return;
   }
-  const person = talk.people.get(line.from);
-  const address = talk.quotes.addressOf(line);
-  const title = talk.groups.title(chatOf(line, talk.me));
+  const person = store.people.get(line.from);
+  const address = store.quotes.addressOf(line);
+  const title = store.groups.title(chatOf(line, store.me));
   const day = shortDay(line.time);
   const text = line.text.slice(0, LETTERS_MAX);
-  const shown = JSON.stringify([text, person.displayName, address, title, day]);
-  if (link.shown === shown) return;
-  link.shown = shown;
+  if (!hasChanged(element, [text, person.displayName, address, title, day])) return;
   const place = line.to.startsWith('#') ? `in ${inside(title)}` : `to ${inside(line.to)}`;
   const head = make('span', 'linked-head');
   head.append(avatar(line.from), drawName(make('b', ''), person), ' ', make('small', '', `${place} · ${day}, ${clock(line.time)}`));
@@ -78,20 +79,25 @@ function fill(element, talk) {
   element.replaceChildren(head, ' ', excerpt);
 }
 
-/** Returns the function that updates all quotes of the page. @param {Store} talk @param {() => string[]} listSites gives the cluster's addresses */
-export function setUpQuotes(talk, listSites) {
+/** Returns the function that updates all quotes of the page. @param {Pick<Store, 'changed' | 'chats' | 'directory' | 'groups' | 'me' | 'people' | 'quotes'>} store @param {() => string[]} listSites gives the cluster's addresses @param {AbortSignal} signal */
+export function setUpQuotes(store, listSites, signal) {
   const quotes = /** @type {HTMLCollectionOf<HTMLElement>} */ (document.getElementsByClassName('linked-message'));
   /** @type {Set<Element>} */
   const groupsInView = new Set();
   const observer = new IntersectionObserver((entries) => {
     for (const { target, isIntersecting } of entries) groupsInView[isIntersecting ? 'add' : 'delete'](target);
-    talk.shell.changed();
+    store.changed();
   });
-  page = { talk, listSites, observer };
+  page = { store, listSites, observer };
+
+  signal.addEventListener('abort', () => {
+    observer.disconnect();
+    page = undefined;
+  });
 
   return function draw() {
     const groups = document.hidden ? [] : [...groupsInView].filter((group) => group.isConnected);
-    talk.quotes.inView = groups.flatMap((group) => [...group.children].flatMap((element) => links.get(element)?.id ?? []));
-    for (const element of quotes) fill(element, talk);
+    store.quotes.inView = groups.flatMap((group) => [...group.children].flatMap((element) => links.get(element)?.id ?? []));
+    for (const element of quotes) fill(element, store);
   };
 }

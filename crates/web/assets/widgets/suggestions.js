@@ -4,6 +4,9 @@
 import { all, el, isComposing, put, sync } from './dom.js';
 import { foldName } from '../store/text/mentions.js';
 
+/** @import { Choice } from '../store/text/emoji.js' */
+/** @import { Field, Row } from './dom.js' */
+
 /** So many suggestions are shown for a word. */
 const MOST = 6;
 /** Counts the rows that have got an id. */

@@ -1,6 +1,8 @@
 // @ts-check
 // The rows of *Activity*: one for each mention, one for all other replies of a thread, and one for each chat whose every message alerts. Pure.
 
+/** @import { ActivityItem, ActivityRow, WaitingChat } from '../../store/activity.js' */
+
 /** @type {Record<string, (item: ActivityItem) => unknown>} */
 export const FILTERS = { All: () => true, Mentions: (item) => item.isMention, Threads: (item) => item.root };
 

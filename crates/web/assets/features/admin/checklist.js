@@ -2,14 +2,9 @@
 // *Get started*: the steps from an empty cluster to an acknowledged page.
 
 import { sentence } from '../../connection/wire.js';
-import { openAddIntegration } from '../integrations/dialog.js';
-import { copyBox } from '../integrations/recipe-view.js';
 import { change } from '../oncall/requests.js';
-import { editRotation } from '../oncall/rotation-form.js';
-import { drawParts, hint, part } from '../oncall/sections.js';
-import { drawCode } from '../oncall/verdicts.js';
+import { drawCode, drawParts, hint, part } from '../../widgets/sections.js';
 import { describePages } from '../oncall/wording.js';
-import { openPhoneGuide } from '../phones/guide.js';
 import { createRoom, request, toRoomName } from '../../store/rooms.js';
 import { showDialog } from '../../widgets/dialogs.js';
 import { $, button, el, put } from '../../widgets/dom.js';
@@ -18,9 +13,11 @@ import { icon } from '../../widgets/icons.js';
 import { fetchHostSetup, listPagingSteps } from './host-setup.js';
 import { askForInvitation } from './link-forms.js';
 import { fetchProgress } from './progress.js';
+import { copyBox } from '../../widgets/secrets.js';
+import { CHECKLIST_OWNER } from '../login/lost-login.js';
 
-/** The first admin, for whom the checklist opens by itself, is stored under this key. */
-export const CHECKLIST_OWNER = 'checklistOf';
+/** @import { Needs } from './index.js' */
+
 const REFRESH_EVERY = 1500;
 const GENERAL = '#general';
 /** The invitation is for so many people, unless the admin changes that. */
@@ -42,15 +39,15 @@ function makeImportStep() {
   return el('li', { className: 'optional' }, mark, el('div', {}, el('h3', {}, 'Import your history'), hint(...drawCode(how))));
 }
 
-/** @param {Talk} talk @param {Acts} acts */
-function openChecklist(talk, acts) {
+/** @param {Needs} needs */
+function openChecklist(needs) {
   const summary = el('p', { className: 'hint', role: 'status' }, 'Loading…');
   const list = el('ol');
   const dialog = showDialog('wide checklist', 'Get started', summary, list);
-  const roomName = textField('Room for alerts', { value: 'ops', autocapitalize: 'none', spellcheck: false, oninput: acts.changed });
+  const roomName = textField('Room for alerts', { value: 'ops', autocapitalize: 'none', spellcheck: false, oninput: needs.changed });
   const server = textField(
     'ntfy server',
-    { value: 'https://ntfy.sh', type: 'url', oninput: acts.changed },
+    { value: 'https://ntfy.sh', type: 'url', oninput: needs.changed },
     'The public one is free, and can read your pages. You can also run your own.',
   );
   const configSteps = el('div');
@@ -63,50 +60,56 @@ function openChecklist(talk, acts) {
   let testId = 0;
 
   /** A room with a rotation, or else the one that is typed. */
-  const rotationRoom = () => talk.schedule.inUse.find(([, { names }]) => names.length)?.[0] ?? '';
+  const rotationRoom = () => needs.oncall.schedule.inUse.find(([, { names }]) => names.length)?.[0] ?? '';
   const wantedRoom = () => rotationRoom() || toRoomName(roomName.input.value);
-  const joinedRoom = () => (talk.chats.get(wantedRoom()) ? wantedRoom() : '');
+  const joinedRoom = () => (needs.chats.get(wantedRoom()) ? wantedRoom() : '');
 
   async function refresh() {
     refreshedAt = Infinity;
-    const [found, host] = await Promise.all([fetchProgress(talk, joinedRoom(), progress), fetchHostSetup(talk)]);
+    const [found, host] = await Promise.all([fetchProgress(needs, joinedRoom(), progress), fetchHostSetup(needs.session)]);
     [progress, setup, refreshedAt] = [found ?? progress, host ?? setup, performance.now()];
-    acts.changed();
+    needs.changed();
   }
 
   /** Creates the room for alerts, unless it exists. Resolves with its name, or with an empty one after a failure. */
   async function ensureRoom() {
     const room = wantedRoom();
     // Every member of this room can wake people.
-    const problem = room ? !joinedRoom() && (await createRoom(talk, room, true, [])).problem : sentence('BAD_NAME');
-    if (problem) acts.fail(problem);
+    const problem = room ? !joinedRoom() && (await createRoom(needs, room, true, [])).problem : sentence('BAD_NAME');
+    if (problem) needs.showNotice(problem);
     return problem ? '' : room;
   }
 
   async function invite() {
-    if (!talk.schedule.joined.some((room) => room !== wantedRoom())) await request(talk, ['join', GENERAL]);
+    if (!needs.oncall.schedule.joined.some((room) => room !== wantedRoom())) await request(needs.session, ['join', GENERAL]);
     const room = await ensureRoom();
-    if (room) talk.chats.list(() => askForInvitation(talk, acts.changed, [room], TEAM_SIZE));
+    if (room) needs.chats.list(() => askForInvitation(needs, needs.changed, [room], TEAM_SIZE));
   }
 
   async function setUpRotation() {
     const room = await ensureRoom();
-    if (room) editRotation(talk, acts, room);
+    if (room) needs.oncall.editRotation(room);
   }
 
   async function sendTestPage() {
-    const { problem, id } = await talk.incidents.sendTestPage(joinedRoom());
-    acts.fail(problem);
+    const { problem, id } = await needs.oncall.incidents.sendTestPage(joinedRoom());
+    needs.showNotice(problem);
     testId = id;
   }
 
-  /** Follows the test page, and resolves it once it is acknowledged, so that it does not page again. */
+  const findTest = () => needs.oncall.incidents.open.find(({ id }) => id === testId);
+
   function drawTest() {
-    const incident = talk.incidents.open.find(({ id }) => id === testId);
-    const failure = incident && describePages(incident, talk.me, Date.now()).find(({ isFailure }) => isFailure);
+    const incident = findTest();
+    const failure = incident && describePages(incident, needs.me, Date.now()).find(({ isFailure }) => isFailure);
     put(testState, failure ? `${failure.label}. ${failure.remedy}` : incident ? 'Sent. Tap Acknowledge on your phone.' : '');
-    if (incident?.state !== 'acknowledged') return;
-    change(talk, ['resolve', testId]);
+  }
+
+  function update() {
+    if (needs.session.isServed && performance.now() - refreshedAt >= REFRESH_EVERY) refresh();
+    // An acknowledged test page is resolved, so that it does not page again.
+    if (findTest()?.state !== 'acknowledged') return;
+    change(needs.session, ['resolve', testId]);
     testId = 0;
   }
 
@@ -133,7 +136,7 @@ function openChecklist(talk, acts) {
     const needsRoom = () => hint('Set up a rotation first.');
     const phoneParts = () =>
       canRing
-        ? [hint('An app wakes you even when your phone is silenced.'), action(2, 'Set up your phone', () => openPhoneGuide(talk))]
+        ? [hint('An app wakes you even when your phone is silenced.'), action(2, 'Set up your phone', () => needs.phones.openGuide())]
         : [
             hint(`The config must first let ${room} ring phones. This step continues by itself once it does.`),
             hasApp ? '' : server.row,
@@ -168,7 +171,7 @@ function openChecklist(talk, acts) {
           ...(room
             ? [
                 hint('Your monitoring, or a script, opens incidents with a key. This step is done when its first request arrives.'),
-                action(3, 'Add an integration', () => openAddIntegration(talk, room)),
+                action(3, 'Add an integration', () => needs.integrations.openAdd(room)),
               ]
             : [needsRoom()]),
         ),
@@ -182,8 +185,8 @@ function openChecklist(talk, acts) {
         ),
     ];
     if (next < 0) {
-      talk.keep.set(CHECKLIST_OWNER);
-      talk.keep.set(FINISHED_BY, talk.me);
+      needs.keep.set(CHECKLIST_OWNER);
+      needs.keep.set(FINISHED_BY, needs.me);
     }
     const count = done.filter(Boolean).length;
     put(summary, next < 0 ? 'All done. Your team can chat, and alerts reach a person.' : `${count} of ${done.length} steps are done.`);
@@ -192,39 +195,45 @@ function openChecklist(talk, acts) {
   }
 
   function draw() {
-    if (talk.isIn && talk.hasQuorum && performance.now() - refreshedAt >= REFRESH_EVERY) refresh();
     if (!progress) return;
     drawConfigSteps(progress);
     drawParts(list, listSteps(progress));
     drawTest();
   }
-  return { dialog, draw };
+  return { dialog, update, draw };
 }
 
-/** Returns the function that draws the checklist and its buttons. @param {Talk} talk @param {Acts} acts */
-export function setUpChecklist(talk, acts) {
+/**  @param {Needs} needs */
+export function setUpChecklist(needs) {
   /** @type {ReturnType<typeof openChecklist> | undefined} */
   let shown;
 
   function show() {
     $('account').close();
-    shown = openChecklist(talk, acts);
-    acts.changed();
+    shown = openChecklist(needs);
+    needs.changed();
   }
   $('getstarted').onclick = $('welcomestart').onclick = show;
 
-  return function draw() {
-    const { isAdmin } = talk.profile;
-    const isOwn = isAdmin && talk.keep.get(CHECKLIST_OWNER) === talk.me;
-    $('welcomestart').hidden = !isAdmin || talk.keep.get(FINISHED_BY) === talk.me;
+  function update() {
+    const { isAdmin } = needs.profile;
+    const isOwn = isAdmin && needs.keep.get(CHECKLIST_OWNER) === needs.me;
+
     // The first admin has just been created.
-    if (isOwn && talk.tab.get(CHECKLIST_OWNER) !== talk.me && talk.chats.isListed) {
-      talk.tab.set(CHECKLIST_OWNER, talk.me);
-      if (!talk.chats.listed.size) show();
+    if (isOwn && needs.tab.get(CHECKLIST_OWNER) !== needs.me && needs.chats.isListed) {
+      needs.tab.set(CHECKLIST_OWNER, needs.me);
+      if (!needs.chats.listed.size) show();
     }
     if (!isAdmin) shown?.dialog.close();
-    if (shown?.dialog.open) shown.draw();
+    if (shown?.dialog.open) shown.update();
     else shown = undefined;
-    talk.schedule.showAll('checklist', Boolean(shown));
-  };
+    needs.oncall.schedule.showAll('checklist', Boolean(shown));
+  }
+
+  function draw() {
+    $('welcomestart').hidden = !needs.profile.isAdmin || needs.keep.get(FINISHED_BY) === needs.me;
+    shown?.draw();
+  }
+
+  return { update, draw };
 }

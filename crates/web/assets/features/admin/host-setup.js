@@ -1,7 +1,10 @@
 // @ts-check
 // Asks how the cluster is run, and words the steps that change its config. Pure.
 
-import { query } from '../oncall/requests.js';
+import { query } from '../../store/requests.js';
+
+/** @import { Session } from '../../connection/session.js' */
+/** @import { Texts } from '../../connection/wire.js' */
 
 /**
  * `create`, `apply` and `backup` are commands. `create` is empty if the config file exists.
@@ -11,9 +14,9 @@ import { query } from '../oncall/requests.js';
  * @typedef {{ instruction: string, label: string, text: string }} ConfigStep
  */
 
-/** Resolves with nothing if the replica does not say. @param {Talk} talk @returns {Promise<HostSetup | undefined>} */
-export async function fetchHostSetup(talk) {
-  const { data, fields } = await query(talk, ['admin', 'setup']);
+/** Resolves with nothing if the replica does not say. @param {Session} session @returns {Promise<HostSetup | undefined>} */
+export async function fetchHostSetup(session) {
+  const { data, fields } = await query(session, ['admin', 'setup']);
   const facts = new Map(data.filter(([word]) => word === 'setup').map(([, what, ...value]) => [what, value.join('|')]));
   const [file, create, apply, backup] = ['file', 'create', 'apply', 'backup'].map((what) => facts.get(what) ?? '');
   const [start, refill, recover] = ['start', 'refill', 'recover'].map((what) => facts.get(what) ?? '');

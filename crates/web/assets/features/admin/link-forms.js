@@ -1,15 +1,16 @@
 // @ts-check
 // The dialogs that create links, and the one that shows them.
 
-import { passwordField } from '../login/password-field.js';
 import { fetchCommonAddress } from '../../connection/addresses.js';
 import { inside } from '../../connection/wire.js';
 import { addressOfLink } from '../login/redemption.js';
 import { drawChatLabel } from '../../widgets/chat-label.js';
-import { showDialog } from '../../widgets/dialogs.js';
-import { button, counting, el, put } from '../../widgets/dom.js';
+import { counting, el } from '../../widgets/dom.js';
 import { labelControl, showRequestForm, textField } from '../../widgets/forms.js';
 import { createLink, createWelcomeLinks } from './links.js';
+import { showOnce } from '../../widgets/secrets.js';
+
+/** @import { Needs } from './index.js' */
 
 const LIFETIMES = [
   ['1h', '1 hour'],
@@ -20,53 +21,22 @@ const LIFETIMES = [
 const USES_MAX = 1000;
 const ROOMS_MAX = 20;
 
-/** Shows a new link or ticket, or a list with one in each line. Closing the dialog removes it from the page. @param {string} title @param {string} note @param {string} link */
-export function showOnce(title, note, link, kind = 'Link') {
-  const isList = link.includes('\t');
-  const input = isList ? el('textarea', { className: 'welcome-links', rows: 8 }) : el('input', { autocomplete: 'off' });
-  Object.assign(input, { value: link, readOnly: true, onfocus: () => input.select() });
-  const label = isList ? 'List' : kind;
-  const row = labelControl(label, input);
-  const status = el('p', { className: 'hint', role: 'status' });
-  const copy = button(`Copy ${label.toLowerCase()}`, { className: 'main' });
-  copy.onclick = async () => {
-    // Only pages with HTTPS may copy.
-    const isCopied = await navigator.clipboard?.writeText(input.value).then(
-      () => true,
-      () => false,
-    );
-    if (!isCopied) input.focus();
-    put(status, isCopied ? `${label} copied.` : `Copy the selected ${label.toLowerCase()}.`);
-  };
-  const buttons = el('div', { className: 'buttons' }, button('Done', { onclick: () => dialog.close() }), copy);
-  const form = el(
-    'form',
-    { onsubmit: () => false },
-    el('p', { className: 'hint' }, `${note} It is shown only now, so copy it.`),
-    row,
-    status,
-    buttons,
-  );
-  const dialog = showDialog('question', title, form);
-  copy.focus();
-}
-
 const PASSWORD_HINT = 'Creating a link needs your password.';
 
-/** Offers the rooms that the admin can see. @param {Talk} talk @param {string[]} chosen @param {string[]} [offered] if the form was open before */
-function roomsField(talk, chosen, offered) {
+/** Offers the rooms that the admin can see. @param {Needs} needs @param {string[]} chosen @param {string[]} [offered] if the form was open before */
+function roomsField(needs, chosen, offered) {
   const names =
-    offered ?? [...new Set([...talk.directory.rooms.keys(), ...talk.chats.listed])].filter((name) => name.startsWith('#')).sort();
+    offered ?? [...new Set([...needs.directory.rooms.keys(), ...needs.chats.listed])].filter((name) => name.startsWith('#')).sort();
   const boxes = names.map((name) =>
     el('input', {
       type: 'checkbox',
       value: name,
-      checked: chosen.includes(name) || (!offered && name === '#general' && !talk.directory.isPrivate(name)),
+      checked: chosen.includes(name) || (!offered && name === '#general' && !needs.directory.isPrivate(name)),
     }),
   );
   const labels = boxes.map((box) => {
     const label = el('span', { className: 'label' });
-    drawChatLabel(label, talk, box.value);
+    drawChatLabel(label, needs, box.value);
     return el('label', {}, box, label);
   });
   const hint = names.length ? 'They can read all earlier messages of these rooms.' : 'There are no rooms yet.';
@@ -75,16 +45,15 @@ function roomsField(talk, chosen, offered) {
 }
 
 /**
- * @param {Talk} talk @param {() => void} created is called when the link exists @param {string[]} proposed rooms
+ * @param {Needs} needs @param {() => void} created is called when the link exists @param {string[]} proposed rooms
  * @param {number | string} people @param {{ lifetime: string, offered: string[] }} [entered] before a visit to the provider
  */
-export function askForInvitation(talk, created, proposed = [], people = 1, entered) {
+export function askForInvitation(needs, created, proposed = [], people = 1, entered) {
   const lifetime = el('select', {}, ...LIFETIMES.map(([value, text]) => el('option', { value }, text)));
   lifetime.value = entered?.lifetime ?? '7d';
   const uses = textField('Number of people', { type: 'number', value: `${people}`, min: '1', max: `${USES_MAX}`, required: true });
-  const rooms = roomsField(talk, proposed, entered?.offered);
-  const password = passwordField(
-    talk,
+  const rooms = roomsField(needs, proposed, entered?.offered);
+  const password = needs.passwords.makeField(
     () => ['invitation', rooms.read(), uses.input.value, { lifetime: lifetime.value, offered: rooms.names }],
     PASSWORD_HINT,
   );
@@ -94,8 +63,8 @@ export function askForInvitation(talk, created, proposed = [], people = 1, enter
     const count = uses.input.valueAsNumber;
     if (chosen.length > ROOMS_MAX) return `Choose at most ${ROOMS_MAX} rooms.`;
     const [{ token, problem }, address] = await Promise.all([
-      createLink(talk, password.read(), 'invite', [lifetime.value, count, ...chosen]),
-      fetchCommonAddress(talk.keep),
+      createLink(needs, password.read(), 'invite', [lifetime.value, count, ...chosen]),
+      fetchCommonAddress(needs.keep.get('doors', [])),
     ]);
     password.clear();
     if (!token) return problem;
@@ -111,8 +80,8 @@ export function askForInvitation(talk, created, proposed = [], people = 1, enter
   });
 }
 
-/** @param {Talk} talk @param {string} name @param {() => void} created is called when the link exists */
-export function askForReset(talk, name, created) {
+/** @param {Needs} needs @param {string} name @param {() => void} created is called when the link exists */
+export function askForReset(needs, name, created) {
   const who = inside(name);
   const warning = el(
     'p',
@@ -120,11 +89,11 @@ export function askForReset(talk, name, created) {
     `Whoever opens this link gets the account ${who}, with its direct messages and private rooms. Give it only to its owner.`,
   );
   const note = el('p', { className: 'hint' }, `Using the link signs ${who} out on all devices, and ${who} sees that you made it.`);
-  const password = passwordField(talk, ['reset', name], PASSWORD_HINT);
+  const password = needs.passwords.makeField(['reset', name], PASSWORD_HINT);
   showRequestForm(`Reset the password of ${name}`, 'Create link', [warning, note, password.row], async (dialog) => {
     const [{ token, problem }, address] = await Promise.all([
-      createLink(talk, password.read(), 'reset', [name]),
-      fetchCommonAddress(talk.keep),
+      createLink(needs, password.read(), 'reset', [name]),
+      fetchCommonAddress(needs.keep.get('doors', [])),
     ]);
     password.clear();
     if (!token) return problem;
@@ -140,8 +109,8 @@ export function askForReset(talk, name, created) {
   });
 }
 
-/** @param {Talk} talk @param {string[]} names @param {() => void} done is called when links exist */
-export function askForWelcome(talk, names, done) {
+/** @param {Needs} needs @param {string[]} names @param {() => void} done is called when links exist */
+export function askForWelcome(needs, names, done) {
   const title = names.length > 1 ? 'Welcome links' : `Welcome link for ${names[0]}`;
   const warning = el(
     'p',
@@ -149,18 +118,18 @@ export function askForWelcome(talk, names, done) {
     'Whoever opens a welcome link gets its account, with its direct messages and private rooms. Give it only to its owner.',
   );
   const note = el('p', { className: 'hint' }, 'A link works once, within 14 days, and replaces an earlier one for the same person.');
-  const password = passwordField(talk, ['welcome', names], PASSWORD_HINT);
+  const password = needs.passwords.makeField(['welcome', names], PASSWORD_HINT);
   showRequestForm(title, names.length > 1 ? 'Create links' : 'Create link', [warning, note, password.row], async (dialog) => {
     const [{ created, problem }, address] = await Promise.all([
-      createWelcomeLinks(talk, password.read(), names),
-      fetchCommonAddress(talk.keep),
+      createWelcomeLinks(needs, password.read(), names),
+      fetchCommonAddress(needs.keep.get('doors', [])),
     ]);
     password.clear();
     if (!created.length) return problem;
     done();
     // The links are shown even after *Cancel*, because the list counts them as handed out.
     dialog.close();
-    if (!talk.profile.isAdmin) return '';
+    if (!needs.profile.isAdmin) return '';
     const lines = created.map(({ name, token }) => `${names.length > 1 ? `${name}\t` : ''}${addressOfLink(address, token)}`);
     const failure = problem && `${counting(names.length - created.length, 'link is', 'links are')} missing. ${problem} `;
     showOnce(

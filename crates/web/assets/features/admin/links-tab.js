@@ -6,6 +6,10 @@ import { confirmLoss } from '../../widgets/dialogs.js';
 import { button, counting, el, put, sync } from '../../widgets/dom.js';
 import { listLinks, revokeLink } from './links.js';
 
+/** @import { Needs } from './index.js' */
+/** @import { AdminLink } from './links.js' */
+/** @import { AdminTab } from './panel.js' */
+
 /** @param {AdminLink} link */
 function describe({ kind, by, expires, usesLeft, target }) {
   const rooms = target ? ` to ${target.split(' ').map(inside).join(', ')}` : '';
@@ -16,15 +20,16 @@ function describe({ kind, by, expires, usesLeft, target }) {
   };
 }
 
-/** @param {Talk} talk @param {Acts} acts @returns {AdminTab} */
-export function makeLinksTab(talk, { changed, fail }) {
+/** @param {Needs} needs @returns {AdminTab} */
+export function makeLinksTab(needs) {
+  const { changed, showNotice } = needs;
   const list = el('ul', { className: 'entries', ariaLabel: 'Links' });
   const status = el('p', { className: 'hint', role: 'status' }, 'Loading…');
   /** @type {AdminLink[]} */
   let links = [];
 
   async function load() {
-    const result = await listLinks(talk);
+    const result = await listLinks(needs.session);
     links = result.links.toReversed();
     put(status, result.problem || (links.length ? '' : 'There are no valid links.'));
     changed();
@@ -33,7 +38,7 @@ export function makeLinksTab(talk, { changed, fail }) {
   /** @param {AdminLink} link */
   async function revoke({ id }) {
     if (!(await confirmLoss('Revoke this link?', 'Revoke', 'It stops working at once. Accounts that were created with it stay.'))) return;
-    fail(await revokeLink(talk, id));
+    showNotice(await revokeLink(needs.session, id));
     await load();
   }
 

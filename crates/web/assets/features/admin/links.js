@@ -1,8 +1,17 @@
 // @ts-check
 // Creates, lists and revokes invitations, welcome links and reset links. Pure.
 
-import { PASSWORD_REFUSALS, exchangeWithPassword, isLinked } from '../login/with-password.js';
-import { explain, submit } from '../../store/people/requests.js';
+import { PASSWORD_REFUSALS } from '../passwords/with-password.js';
+import { explain, submit } from '../../store/requests.js';
+
+/** @import { Session } from '../../connection/session.js' */
+/** @import { Fields, Reply, Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+
+/**
+ * A valid link. `target` has the rooms of an invitation, or the account of a reset link.
+ * @typedef {{ id: string, kind: string, by: string, expires: number, usesLeft: number, target: string }} AdminLink
+ */
 
 /** A link is requested at most this often while the outcome is unknown. */
 const ATTEMPTS_MAX = 3;
@@ -14,9 +23,9 @@ const REFUSALS = {
   UNKNOWN: 'The servers did not confirm it. Try again.',
 };
 
-/** Fetches the valid links, the oldest first. @param {Talk} talk @returns {Promise<{ links: AdminLink[], problem: string }>} */
-export async function listLinks(talk) {
-  const { data, problem } = await submit(talk, ['admin', 'links']);
+/** Fetches the valid links, the oldest first. @param {Session} session @returns {Promise<{ links: AdminLink[], problem: string }>} */
+export async function listLinks(session) {
+  const { data, problem } = await submit(session, ['admin', 'links']);
   const links = data.map(([, id, kind, by, expires, usesLeft, target = '']) => ({
     id,
     kind,
@@ -28,23 +37,23 @@ export async function listLinks(talk) {
   return { links, problem };
 }
 
-/** Revokes a link, and resolves with the reason if that has failed. @param {Talk} talk @param {string} id */
-export const revokeLink = async (talk, id) => (await submit(talk, ['admin', 'revoke', id])).problem;
+/** Revokes a link, and resolves with the reason if that has failed. @param {Session} session @param {string} id */
+export const revokeLink = async (session, id) => (await submit(session, ['admin', 'revoke', id])).problem;
 
-/** Checks that links can be asked for now, and fetches the existing ones. @param {Talk} talk @param {string} password @returns {ReturnType<typeof listLinks>} */
-async function prepare(talk, password) {
-  if (!password && !isLinked(talk)) return { links: [], problem: 'Type your password.' };
-  if (!talk.isIn || !talk.hasQuorum) return { links: [], problem: 'Links cannot be created while the servers are out of reach.' };
-  return listLinks(talk);
+/** Checks that links can be asked for now, and fetches the existing ones. @param {Needs} needs @param {string} password @returns {ReturnType<typeof listLinks>} */
+async function prepare(needs, password) {
+  if (!password && !needs.passwords.isLinked()) return { links: [], problem: 'Type your password.' };
+  if (!needs.session.isServed) return { links: [], problem: 'Links cannot be created while the servers are out of reach.' };
+  return listLinks(needs.session);
 }
 
 /**
  * Creates a welcome link for each account. If it cannot create all, the result has a `problem` besides the links that exist.
- * @param {Talk} talk @param {string} password @param {string[]} names
+ * @param {Needs} needs @param {string} password @param {string[]} names
  */
-export async function createWelcomeLinks(talk, password, names) {
-  const { me } = talk;
-  const before = await prepare(talk, password);
+export async function createWelcomeLinks(needs, password, names) {
+  const { me } = needs;
+  const before = await prepare(needs, password);
   /** @type {{ name: string, id: string, token: string }[]} */
   const created = [];
   if (before.problem) return { created, problem: before.problem };
@@ -53,8 +62,7 @@ export async function createWelcomeLinks(talk, password, names) {
   // `FORBIDDEN` concerns one person, who may have signed in meanwhile.
   for (let at = 0; at < names.length && refusals.every(({ code }) => code === 'FORBIDDEN'); at += WELCOME_BATCH) {
     const batch = names.slice(at, at + WELCOME_BATCH);
-    const replies = await exchangeWithPassword(
-      talk,
+    const replies = await needs.passwords.exchange(
       password,
       batch.map((name) => ['admin', 'welcome', name]),
     );
@@ -63,9 +71,9 @@ export async function createWelcomeLinks(talk, password, names) {
       else refusals.push(reply);
     }
   }
-  if (refusals.some(({ code }) => code === 'UNKNOWN') && talk.me === me)
+  if (refusals.some(({ code }) => code === 'UNKNOWN') && needs.me === me)
     revokeLostLinks(
-      talk,
+      needs,
       'welcome',
       [...created, ...before.links].map(({ id }) => id),
     );
@@ -74,29 +82,29 @@ export async function createWelcomeLinks(talk, password, names) {
 
 /**
  * Creates a link on a connection of its own, which logs in with the password. The result has the `token` if that has worked.
- * @param {Talk} talk @param {string} password @param {'invite' | 'reset'} kind @param {Fields} args
+ * @param {Needs} needs @param {string} password @param {'invite' | 'reset'} kind @param {Fields} args
  * @returns {Promise<{ token?: string, problem: string }>}
  */
-export async function createLink(talk, password, kind, args) {
-  const { me } = talk;
-  const before = await prepare(talk, password);
+export async function createLink(needs, password, kind, args) {
+  const { me } = needs;
+  const before = await prepare(needs, password);
   if (before.problem) return { problem: before.problem };
   /** @type {Reply} */
   let reply = { code: 'UNKNOWN', data: [] };
   let unknownOutcomes = 0;
   while (reply.code === 'UNKNOWN' && unknownOutcomes < ATTEMPTS_MAX) {
-    [reply] = await exchangeWithPassword(talk, password, [['admin', kind, ...args]]);
+    [reply] = await needs.passwords.exchange(password, [['admin', kind, ...args]]);
     if (reply.code === 'UNKNOWN') unknownOutcomes++;
   }
   const [, , , id, token] = reply.fields ?? [];
-  if (unknownOutcomes && talk.me === me) revokeLostLinks(talk, kind, [id, ...before.links.map((link) => link.id)]);
+  if (unknownOutcomes && needs.me === me) revokeLostLinks(needs, kind, [id, ...before.links.map((link) => link.id)]);
   return { token, problem: explain(reply, REFUSALS) };
 }
 
-/** Revokes the links that attempts without a reply have created. No one knows their tokens. @param {Talk} talk @param {string} kind @param {string[]} keptIds */
-async function revokeLostLinks(talk, kind, keptIds) {
-  const { links } = await listLinks(talk);
+/** Revokes the links that attempts without a reply have created. No one knows their tokens. @param {Needs} needs @param {string} kind @param {string[]} keptIds */
+async function revokeLostLinks(needs, kind, keptIds) {
+  const { links } = await listLinks(needs.session);
   for (const link of links) {
-    if (link.by === talk.me && link.kind === kind && !keptIds.includes(link.id)) await revokeLink(talk, link.id);
+    if (link.by === needs.me && link.kind === kind && !keptIds.includes(link.id)) await revokeLink(needs.session, link.id);
   }
 }

@@ -8,12 +8,17 @@ import { askForWelcome } from './link-forms.js';
 import { listLinks } from './links.js';
 import { listNewcomers } from './moderation.js';
 
+/** @import { Needs } from './index.js' */
+/** @import { AdminTab } from './panel.js' */
+/** @import { Person } from '../../store/people/people.js' */
+
 const EXPLANATION = 'With a welcome link, they sign in and find their history. An invitation would give them a second account.';
 
-/** @param {Talk} talk @param {Acts} acts @returns {AdminTab} */
-export function makeNewcomersTab(talk, { changed }) {
+/** @param {Needs} needs @returns {AdminTab} */
+export function makeNewcomersTab(needs) {
+  const { changed } = needs;
   const status = el('p', { className: 'hint', role: 'status' }, 'Loading…');
-  const forAll = button('', { hidden: true, onclick: () => askForWelcome(talk, withoutLink(), load) });
+  const forAll = button('', { hidden: true, onclick: () => askForWelcome(needs, withoutLink(), load) });
   const list = el('ul', { className: 'entries', ariaLabel: 'Never signed in' });
   /** @type {Person[]} */
   let people = [];
@@ -24,7 +29,7 @@ export function makeNewcomersTab(talk, { changed }) {
   const withoutLink = () => people.filter(({ name, isAdmin }) => !isAdmin && !expiries.has(name)).map(({ name }) => name);
 
   async function load() {
-    const [found, { links, problem }] = await Promise.all([listNewcomers(talk), listLinks(talk)]);
+    const [found, { links, problem }] = await Promise.all([listNewcomers(needs), listLinks(needs.session)]);
     people = problem ? [] : found.people;
     expiries = new Map(links.filter(({ kind }) => kind === 'welcome').map(({ target, expires }) => [target, expires]));
     const summary = `${found.hasMore ? 'At least ' : ''}${counting(people.length, 'person has', 'people have')} never signed in. ${EXPLANATION}`;
@@ -46,7 +51,7 @@ export function makeNewcomersTab(talk, { changed }) {
     const create = button('Welcome link', {
       ariaLabel: `Welcome link for ${name}`,
       hidden: isAdmin,
-      onclick: () => askForWelcome(talk, [name], load),
+      onclick: () => askForWelcome(needs, [name], load),
     });
     return el('li', {}, avatar(name), text, el('span', { className: 'buttons' }, create));
   }

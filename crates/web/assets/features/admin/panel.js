@@ -11,19 +11,23 @@ import { makeNewcomersTab } from './newcomers-tab.js';
 import { makePeopleTab } from './people-tab.js';
 import { makeRoomsTab } from './rooms-tab.js';
 
-/** Returns the function that draws the panel and its button. @param {Talk} talk @param {Acts} acts */
-export function setUpAdmin(talk, acts) {
+/** @import { Needs } from './index.js' */
+
+/** A tab of the admin panel. `load` fetches what it shows. @typedef {{ element: HTMLElement, load(): unknown, draw(): void }} AdminTab */
+
+/**  @param {Needs} needs */
+export function setUpAdmin(needs) {
   /** @type {{ dialog: HTMLDialogElement, tab: AdminTab } | undefined} */
   let shown;
-  const drawChecklist = setUpChecklist(talk, acts);
+  const checklist = setUpChecklist(needs);
 
   $('admin').onclick = () => {
     $('account').close();
     const tabs = {
-      People: makePeopleTab(talk, acts),
-      Links: makeLinksTab(talk, acts),
-      Rooms: makeRoomsTab(talk, acts),
-      Newcomers: makeNewcomersTab(talk, acts),
+      People: makePeopleTab(needs),
+      Links: makeLinksTab(needs),
+      Rooms: makeRoomsTab(needs),
+      Newcomers: makeNewcomersTab(needs),
     };
     const pane = el('div', { role: 'tabpanel' });
     const buttons = Object.entries(tabs).map(([name, tab], at) => button(name, { role: 'tab', onclick: () => select(tab, buttons[at]) }));
@@ -32,7 +36,7 @@ export function setUpAdmin(talk, acts) {
       const step = { ArrowLeft: -1, ArrowRight: 1 }[key];
       if (step) buttons.at((buttons.findIndex((one) => one === document.activeElement) + step) % buttons.length)?.click();
     };
-    const invite = button('Invite people', { className: 'main', onclick: () => askForInvitation(talk, tabs.Links.load) });
+    const invite = button('Invite people', { className: 'main', onclick: () => askForInvitation(needs, tabs.Links.load) });
     const dialog = showDialog('admin wide', 'Admin', el('div', { className: 'setting' }, tabList, invite), pane);
 
     /** @param {AdminTab} tab @param {HTMLButtonElement} chosen */
@@ -50,16 +54,18 @@ export function setUpAdmin(talk, acts) {
     tabs.Rooms.load();
   };
 
-  return function draw() {
-    const { isAdmin } = talk.profile;
+  function draw() {
+    const { isAdmin } = needs.profile;
     $('adminrow').hidden = !isAdmin;
-    $('app').classList.toggle('moderating', isAdmin && talk.open.startsWith('#'));
+
     // Whoever uses a server on their own machine has probably started it.
     $('adminhint').hidden = isAdmin || !isOnThisMachine(location);
-    put($('adminhint').children[0], `plainsong account admin ${talk.me}`);
-    drawChecklist();
+    put($('adminhint').children[0], `plainsong account admin ${needs.me}`);
+    checklist.draw();
     if (!isAdmin) shown?.dialog.close();
     if (shown?.dialog.open) shown.tab.draw();
     else shown = undefined;
-  };
+  }
+
+  return { update: checklist.update, draw };
 }

@@ -11,8 +11,13 @@ import { askForReset } from './link-forms.js';
 import { listPeople, setSuspended } from './moderation.js';
 import { drawRemainingAccess, parseAccess } from './remaining-access.js';
 
-/** @param {Talk} talk @param {Acts} acts @returns {AdminTab} */
-export function makePeopleTab(talk, { changed, fail }) {
+/** @import { Needs } from './index.js' */
+/** @import { AdminTab } from './panel.js' */
+/** @import { Row } from '../../widgets/dom.js' */
+
+/** @param {Needs} needs @returns {AdminTab} */
+export function makePeopleTab(needs) {
+  const { changed, showNotice } = needs;
   const field = el('input', {
     type: 'search',
     ariaLabel: 'Search people',
@@ -41,11 +46,12 @@ export function makePeopleTab(talk, { changed, fail }) {
   async function load(after = '') {
     const own = ++loads;
     const typed = field.value;
-    const page = await listPeople(talk, typed, after);
-    const linked = typed.trim() && talk.shell.provider ? findByCompanyName(await (companyNames ??= fetchCompanyNames(talk)), typed) : [];
+    const page = await listPeople(needs, typed, after);
+    const linked =
+      typed.trim() && needs.site.provider ? findByCompanyName(await (companyNames ??= fetchCompanyNames(needs.session)), typed) : [];
     if (own !== loads) return;
     names = [...new Set([...(after ? names : []), ...page.people.map(({ name }) => name), ...linked])];
-    talk.traits.refresh(page.people.map(({ name }) => name));
+    needs.traits.refresh(page.people.map(({ name }) => name));
     next = page.next;
     put(status, page.problem || (names.length || next ? '' : 'Nobody has this name.'));
     changed();
@@ -53,34 +59,34 @@ export function makePeopleTab(talk, { changed, fail }) {
 
   /** @param {string} name */
   function describeLogin(name) {
-    const { provider } = talk.shell;
-    if (!talk.traits.has(name, 'company')) return provider && 'still has a password';
-    const label = talk.traits.labelOf(name);
+    const { provider } = needs.site;
+    if (!needs.traits.has(name, 'company')) return provider && 'still has a password';
+    const label = needs.traits.labelOf(name);
     if (label?.isFormer) return `needs a reset: linked to ${describeLabel(label)}`;
     return `signs in with ${provider ?? 'a company login'}${label ? ` as ${describeLabel(label)}` : ''}`;
   }
 
   /** @param {string} name */
   async function toggleSuspension(name) {
-    const { isSuspended } = talk.people.get(name);
+    const { isSuspended } = needs.people.get(name);
     const note =
       'They are signed out everywhere, and cannot sign in until an admin resumes the account. Invitations that they have used are revoked. Their messages stay.';
     if (!isSuspended && !(await confirmLoss(`Suspend ${name}?`, 'Suspend', note))) return;
-    const { data, problem } = await setSuspended(talk, name, !isSuspended);
-    fail(problem);
-    report.replaceChildren(...drawRemainingAccess(talk, name, parseAccess(data)));
+    const { data, problem } = await setSuspended(needs, name, !isSuspended);
+    showNotice(problem);
+    report.replaceChildren(...drawRemainingAccess(needs.session, name, parseAccess(data)));
     if (report.firstChild) report.focus();
   }
 
   /** @param {string} name */
   async function removePicture(name) {
     if (!(await confirmLoss(`Remove the picture of ${name}?`, 'Remove', 'They can choose another one.'))) return;
-    fail((await talk.outbox.submit({ kind: 'face', chat: name })).problem);
+    showNotice((await needs.outbox.submit({ kind: 'face', chat: name })).problem);
   }
 
   /** @param {{ key: string }} person */
   function makeRow({ key: name }) {
-    const reset = button('Reset password', { ariaLabel: `Reset password of ${name}`, onclick: () => askForReset(talk, name, changed) });
+    const reset = button('Reset password', { ariaLabel: `Reset password of ${name}`, onclick: () => askForReset(needs, name, changed) });
     const suspend = button('', { onclick: () => toggleSuspension(name) });
     const picture = button('Remove picture', { ariaLabel: `Remove picture of ${name}`, onclick: () => removePicture(name) });
     return el(
@@ -94,16 +100,16 @@ export function makePeopleTab(talk, { changed, fail }) {
 
   /** @param {Row} row @param {{ key: string }} person */
   function updateRow({ children: [, text, buttons] }, { key: name }) {
-    const person = talk.people.get(name);
+    const person = needs.people.get(name);
     const [picture, reset, suspend] = buttons.children;
     drawName(text.firstChild, person);
-    const kind = talk.traits.isBot(name) ? 'bot' : talk.traits.has(name, 'newcomer') && 'never signed in';
+    const kind = needs.traits.isBot(name) ? 'bot' : needs.traits.has(name, 'newcomer') && 'never signed in';
     put(
       text.lastChild,
       [
         person.isAdmin && 'admin',
         kind,
-        (!kind || talk.traits.has(name, 'company')) && describeLogin(name),
+        (!kind || needs.traits.has(name, 'company')) && describeLogin(name),
         person.isSuspended && 'suspended',
         person.pausedUntil > Date.now() && 'paused',
       ]
@@ -127,8 +133,8 @@ export function makePeopleTab(talk, { changed, fail }) {
       updateRow,
     );
     more.hidden = !next;
-    const admins = next || field.value ? [] : names.filter((name) => talk.people.get(name).isAdmin);
-    caution.hidden = !admins.length || !admins.every((name) => talk.traits.has(name, 'company'));
+    const admins = next || field.value ? [] : names.filter((name) => needs.people.get(name).isAdmin);
+    caution.hidden = !admins.length || !admins.every((name) => needs.traits.has(name, 'company'));
   }
   return { element: el('div', {}, report, field, caution, list, status, more), load, draw };
 }

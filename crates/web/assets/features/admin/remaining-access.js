@@ -5,6 +5,8 @@ import { inside } from '../../connection/wire.js';
 import { button, el, put } from '../../widgets/dom.js';
 import { revokeLink } from './links.js';
 
+/** @import { Session } from '../../connection/session.js' */
+
 /** The fields of an `access` line. `rooms` lacks those that the admin cannot see. @typedef {{ kind: string, id: string, state: string, name: string, rooms: string[] }} Access */
 
 /** One for each state, the most urgent first. */
@@ -36,15 +38,15 @@ function describe({ kind, name, rooms }) {
   return { title: inside(name), details: `${kind[0].toUpperCase()}${kind.slice(1)} key of ${places || 'a private room'}` };
 }
 
-/** @param {Talk} talk @param {Access} access */
-function makeRow(talk, access) {
+/** @param {Session} session @param {Access} access */
+function makeRow(session, access) {
   const { title, details } = describe(access);
   const status = el('small', { role: 'status', tabIndex: -1 });
   const row = el('li', {}, el('div', {}, el('span', { className: 'name' }, title), el('small', {}, details), status));
   if (access.state !== 'unknown') return row;
   const revoke = button('Revoke', { className: 'bad' });
   revoke.onclick = async () => {
-    const problem = await revokeLink(talk, access.id);
+    const problem = await revokeLink(session, access.id);
     put(status, problem || 'Revoked.');
     revoke.hidden = !problem;
     status.focus();
@@ -53,10 +55,10 @@ function makeRow(talk, access) {
   return row;
 }
 
-/** Returns nothing if there is nothing to say. @param {Talk} talk @param {string} name of the suspended account @param {Access[]} accesses */
-export function drawRemainingAccess(talk, name, accesses) {
+/** Returns nothing if there is nothing to say. @param {Session} session @param {string} name of the suspended account @param {Access[]} accesses */
+export function drawRemainingAccess(session, name, accesses) {
   const sections = SECTIONS.flatMap(({ state, title, note }) => {
-    const rows = accesses.filter((access) => access.state === state).map((access) => makeRow(talk, access));
+    const rows = accesses.filter((access) => access.state === state).map((access) => makeRow(session, access));
     const list = el('ul', { className: 'entries', ariaLabel: title }, ...rows);
     return rows.length ? [el('h4', {}, title), el('p', { className: 'hint' }, note), list] : [];
   });

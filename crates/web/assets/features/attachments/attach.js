@@ -8,27 +8,29 @@ import { openFileStorage } from './file-storage.js';
 import { formatPercent } from './files.js';
 import { isPicture } from './pictures.js';
 import { fileName, prepareFile, sizeOf } from './prepare-file.js';
-import { Uploads } from './uploads.js';
 
-/**
- * @param {Pick<Talk, 'attachments' | 'keep' | 'login' | 'me' | 'messages' | 'open' | 'outbox' | 'shell'>} talk
- * @param {Pane[]} panes the chat's, and the thread's @param {ReturnType<typeof import('./transfer.js').createTransfer>} transfer
- * @param {Pick<Acts, 'changed' | 'moveToDraft' | 'showNotice'>} acts
- */
-export function setUpAttaching(talk, panes, transfer, { changed, moveToDraft, showNotice }) {
-  const { outbox, keep } = talk;
-  const uploads = new Uploads({ outbox, keep, transfer, split: (whole) => talk.messages.split(whole), onChanged: changed });
+/** @import { Needs } from './index.js' */
+/** @import { Attachment, Uploads } from './uploads.js' */
+/** @import { Action } from '../../store/action-types.js' */
+/** @import { Row } from '../../widgets/dom.js' */
+/** @import { Pane } from '../../widgets/panes.js' */
+
+/** @param {Needs} needs @param {Uploads} uploads */
+export function setUpAttaching(needs, uploads) {
+  const { moveToDraft, outbox, panes, showNotice, signal, transfer } = needs;
+  /** @type {Attachment[]} */
+  let attachments = [];
   const focus = (/** @type {Pane} */ pane) => isTouch() || pane.part('message').focus();
-  const listAttached = (/** @type {Pane} */ pane) => talk.attachments.filter((attachment) => attachment.pane === pane.key);
-  const detach = (/** @type {string} */ key) => (talk.attachments = talk.attachments.filter((other) => other.key !== key));
+  const listAttached = (/** @type {Pane} */ pane) => attachments.filter((attachment) => attachment.pane === pane.key);
+  const detach = (/** @type {string} */ key) => (attachments = attachments.filter((other) => other.key !== key));
   /** The pane for which files are pasted or dropped. */
   const paneOf = (/** @type {Event} */ event) =>
     panes[Number(event.composedPath().includes($('thread')) || (panes[1].isVisible && !panes[0].isVisible))];
 
   /** Puts files above a message field, and resolves with whether all can be sent. @param {Pane} pane @param {File[]} files */
   async function add(pane, files, isPasted = false) {
-    showNotice(talk.open ? '' : 'Open a chat first.');
-    if (!talk.open) return false;
+    showNotice(needs.chats.open ? '' : 'Open a chat first.');
+    if (!needs.chats.open) return false;
     openFileStorage();
     const time = new Date().toLocaleString('sv').slice(0, 16).replace(':', '.');
     const limit = transfer.fetchLimit();
@@ -38,9 +40,9 @@ export function setUpAttaching(talk, panes, transfer, { changed, moveToDraft, sh
       const name = fileName(isPasted && file.name === 'image.png' ? `picture ${time}.png` : file.name);
       const prepared = previous.then(async () => prepareFile(file, name, await limit));
       previous = prepared;
-      return /** @type {Attachment} */ ({ key: talk.shell.key(), pane: pane.key, file, name, prepared, forms: [] });
+      return /** @type {Attachment} */ ({ key: needs.session.createKey(), pane: pane.key, file, name, prepared, forms: [] });
     });
-    talk.attachments.push(...added);
+    attachments.push(...added);
     draw();
     focus(pane);
     const notices = new Set();
@@ -48,13 +50,13 @@ export function setUpAttaching(talk, panes, transfer, { changed, moveToDraft, sh
       const { forms, problem, warning } = await attachment.prepared;
       Object.assign(attachment, { forms, form: forms[0] });
       // If it was sent meanwhile, the outbox shows the problem.
-      const notice = warning ?? (talk.attachments.includes(attachment) && problem);
+      const notice = warning ?? (attachments.includes(attachment) && problem);
       if (notice) notices.add(notice);
       if (problem) detach(attachment.key);
     }
     if (notices.size) showNotice([...notices].join(' '));
     draw();
-    return added.every((attachment) => talk.attachments.includes(attachment));
+    return added.every((attachment) => attachments.includes(attachment));
   }
 
   /** Sends what was typed, and this pane's attachments. Returns whether it could. @param {Pane} pane @param {string} typed @param {number} [target] */
@@ -63,13 +65,13 @@ export function setUpAttaching(talk, panes, transfer, { changed, moveToDraft, sh
     const [time, thread, isBroadcast] = [Date.now(), pane.log?.root || undefined, pane.isBroadcast];
     // In a reply, the text is a message of its own.
     const isSeparate = !attached.length || Boolean(target && typed.trim());
-    if (isSeparate && !talk.messages.say(typed, time, target, thread, isBroadcast)) return false;
+    if (isSeparate && !needs.messages.say(typed, time, target, thread, isBroadcast)) return false;
     if (!attached.length) return true;
-    const text = isSeparate ? '' : talk.messages.checked(typed);
+    const text = isSeparate ? '' : needs.messages.checked(typed);
     if (!isSeparate && typed.trim() && !text) return false;
-    if (!uploads.add(attached, { chat: talk.open, text, time, target, thread, isBroadcast })) return isSeparate;
+    if (!uploads.add(attached, { chat: needs.chats.open, text, time, target, thread, isBroadcast })) return isSeparate;
     for (const { key } of attached) detach(key);
-    if (!thread) talk.messages.onAnswered();
+    if (!thread) needs.messages.onAnswered();
     draw();
     return true;
   }
@@ -125,9 +127,9 @@ export function setUpAttaching(talk, panes, transfer, { changed, moveToDraft, sh
   }
 
   function draw() {
-    uploads.tidy(`${talk.me} ${talk.login.account?.name}`);
+    if (signal.aborted) return;
     // The browser asks before it leaves the page.
-    const isAtRisk = talk.attachments.length || uploads.hasUnstored || outbox.hasUnstored;
+    const isAtRisk = attachments.length || uploads.hasUnstored || outbox.hasUnstored;
     window.onbeforeunload = isAtRisk ? (event) => event.preventDefault() : null;
     for (const pane of panes) {
       const items = [...uploads.actions.filter((action) => pane.shows(action)), ...listAttached(pane)];
@@ -146,28 +148,40 @@ export function setUpAttaching(talk, panes, transfer, { changed, moveToDraft, sh
     add(choosing, [...($('file').files ?? [])]);
     $('file').value = '';
   };
-  addEventListener('paste', (event) => {
-    const { clipboardData: data } = event;
-    // A copied table is a text and a picture of it.
-    if (!talk.open || !data?.files.length || (data.getData('text') && data.getData('text/html'))) return;
-    event.preventDefault();
-    add(paneOf(event), [...data.files], true);
-  });
+  addEventListener(
+    'paste',
+    (event) => {
+      const { clipboardData: data } = event;
+      // A copied table is a text and a picture of it.
+      if (!needs.chats.open || !data?.files.length || (data.getData('text') && data.getData('text/html'))) return;
+      event.preventDefault();
+      add(paneOf(event), [...data.files], true);
+    },
+    { signal },
+  );
   const hover = (/** @type {boolean} */ isOver) => document.body.classList.toggle('dropping', isOver);
-  addEventListener('dragover', (event) => {
-    if (!event.dataTransfer?.types.includes('Files')) return;
-    event.preventDefault();
-    hover(true);
-  });
-  addEventListener('dragleave', (event) => event.relatedTarget || hover(false));
-  addEventListener('drop', (event) => {
-    hover(false);
-    const files = [...(event.dataTransfer?.files ?? [])];
-    if (!files.length) return;
-    // Otherwise the browser leaves the page, and opens the file.
-    event.preventDefault();
-    add(paneOf(event), files);
-  });
+  addEventListener(
+    'dragover',
+    (event) => {
+      if (!event.dataTransfer?.types.includes('Files')) return;
+      event.preventDefault();
+      hover(true);
+    },
+    { signal },
+  );
+  addEventListener('dragleave', (event) => event.relatedTarget || hover(false), { signal });
+  addEventListener(
+    'drop',
+    (event) => {
+      hover(false);
+      const files = [...(event.dataTransfer?.files ?? [])];
+      if (!files.length) return;
+      // Otherwise the browser leaves the page, and opens the file.
+      event.preventDefault();
+      add(paneOf(event), files);
+    },
+    { signal },
+  );
 
-  return { add, draw, send };
+  return { add, draw, send, count: () => attachments.length };
 }

@@ -1,6 +1,7 @@
 // @ts-check
 // The files of messages: how they are shown and saved.
 
+import { save } from '../../widgets/download.js';
 import { button, el, put, said } from '../../widgets/dom.js';
 import { icon } from '../../widgets/icons.js';
 import { isPicture, setUpPictures } from './pictures.js';
@@ -9,21 +10,17 @@ import { mayBeText } from './text-files.js';
 import { mayBeVideo } from './videos.js';
 import { showAttachment } from './viewer.js';
 
-/** The browser has this long to begin saving a file. */
-const SAVE_WITHIN = 60_000;
+/** @import { Transfer } from '../../connection/transfer.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Attached, Item } from '../../store/item-types.js' */
+/** @import { Gallery } from '../../widgets/panes.js' */
 
 export const formatPercent = (/** @type {number} */ part) => `${Math.min(99, Math.floor(part * 100))} %`;
 
-/** @param {string} name @param {Blob} blob */
-export function save(name, blob) {
-  const href = URL.createObjectURL(blob);
-  el('a', { href, download: name }).click();
-  setTimeout(() => URL.revokeObjectURL(href), SAVE_WITHIN);
-}
-
-/** @param {Talk} talk @param {Transfer['download']} load @param {Acts} acts */
-export function setUpFiles(talk, load, { fail }) {
-  const pictures = setUpPictures(talk, load, save);
+/** @param {Needs} needs @param {Transfer['download']} load */
+export function setUpFiles(needs, load) {
+  const { showNotice } = needs;
+  const pictures = setUpPictures(needs, load, save);
 
   /** The file of a message. @param {Gallery} pane @param {Item} item */
   function show(pane, { id, file }) {
@@ -36,7 +33,7 @@ export function setUpFiles(talk, load, { fail }) {
       const found = await load(id, { onProgress: (part) => put(saver, formatPercent(part)) });
       isSaving = false;
       put(saver, 'Save');
-      if (typeof found === 'string') fail(found);
+      if (typeof found === 'string') showNotice(found);
       else save(name, found);
     };
     const label = mayBeVideo(name) ? 'Play' : !isPicture(type) && mayBeText(name) && 'View';

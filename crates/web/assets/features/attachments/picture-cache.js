@@ -1,6 +1,8 @@
 // @ts-check
 // Keeps the pictures that were shown, so that returning to a chat downloads nothing. They are only in memory, and end with the login. Pure.
 
+/** @import { Logs } from '../../store/history.js' */
+
 const CACHED_BYTES_MAX = 32 * 1024 * 1024;
 /** A picture counts as at least this large, which limits their number. */
 const ENTRY_BYTES_MIN = 16 * 1024;
@@ -48,7 +50,7 @@ export class PictureCache {
     this.#doubted = [...this.#blobs.keys()];
   }
 
-  /** Once the chats have been fetched again, drops the doubted pictures whose messages they do not have. @param {Talk['logs']} logs */
+  /** Once the chats have been fetched again, drops the doubted pictures whose messages they do not have. @param {Logs} logs */
   settle(logs) {
     if (!this.#doubted.length || logs.unchecked.size || logs.list().some((log) => log.asked)) return;
     this.drop(this.#doubted.filter((id) => !logs.list().some((log) => log.find(id))));

@@ -5,6 +5,12 @@ import { closeOnBack } from '../../widgets/close-on-back.js';
 import { $, all, button, el, put } from '../../widgets/dom.js';
 import { inside } from '../../connection/wire.js';
 
+/** @import { Transfer } from '../../connection/transfer.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Attached } from '../../store/item-types.js' */
+/** @import { Row } from '../../widgets/dom.js' */
+/** @import { Gallery } from '../../widgets/panes.js' */
+
 /** A picture with more bytes is loaded only on a click. Photos are shrunk to less. */
 export const HEAVY = 2 * 1024 * 1024;
 /** A picture that is more than so many times as high as wide is scrolled in the large view, because it would be too narrow to read. */
@@ -20,10 +26,10 @@ const SEGMENT_BYTES = 64 * 1024;
 export const isPicture = (type) => /^image\/(png|jpeg|gif|webp|avif)$/.test(type);
 
 /**
- * @param {Talk} talk @param {Transfer['download']} download
+ * @param {Needs} needs @param {Transfer['download']} download
  * @param {(name: string, blob: Blob) => void} save
  */
-export function setUpPictures(talk, download, save) {
+export function setUpPictures(needs, download, save) {
   /** Pictures that are loaded, and what releases them. @type {Map<Element, () => void>} */
   const loaded = new Map();
   const dialog = $('picture');
@@ -35,10 +41,8 @@ export function setUpPictures(talk, download, save) {
 
   /** Downloads a picture, and keeps it. @type {typeof download} */
   async function load(id, options) {
-    // After a sign-out, this is no longer the cache in use.
-    const { pictures } = talk;
     const found = await download(id, options);
-    if (typeof found !== 'string' && !talk.logs.erased.includes(id)) pictures.set(id, found);
+    if (typeof found !== 'string' && !needs.logs.erased.includes(id)) needs.pictures.set(id, found);
     return found;
   }
 
@@ -49,7 +53,7 @@ export function setUpPictures(talk, download, save) {
   }
 
   /** @param {Gallery} pane @param {number} id @param {Blob} [known] the preview or the whole file */
-  async function enlarge(pane, id, known = talk.pictures.get(id)) {
+  async function enlarge(pane, id, known = needs.pictures.get(id)) {
     const fileOf = (/** @type {number} */ of) => pane.log?.about.get(of)?.file;
     const ids = pane.log?.lines.map((line) => line.id).filter((one) => isPicture(`${fileOf(one)?.type}`)) ?? [];
     const name = fileOf(id)?.name ?? '';
@@ -71,7 +75,7 @@ export function setUpPictures(talk, download, save) {
     // A photo comes without its preview, so it has fewer bytes than its message says.
     const found = known && (known.size > SEGMENT_BYTES || known.size === fileOf(id)?.bytes) ? known : await load(id, { signal });
     if (signal.aborted) return;
-    if (typeof found === 'string') return talk.fail(found);
+    if (typeof found === 'string') return needs.showNotice(found);
     if (found !== known) {
       URL.revokeObjectURL(large.src);
       large.src = URL.createObjectURL(found);
@@ -94,7 +98,7 @@ export function setUpPictures(talk, download, save) {
     const image = el('img', { alt: name });
     const opener = button(image, { className: 'face', title: name });
     const place = el('div', { className: 'file picture' }, opener);
-    let isWanted = bytes <= HEAVY || Boolean(talk.pictures.get(id));
+    let isWanted = bytes <= HEAVY || Boolean(needs.pictures.get(id));
     /** @type {Blob | undefined} */
     let blob;
     /** Ends the request that is on its way. @type {AbortController | undefined} */
@@ -113,7 +117,7 @@ export function setUpPictures(talk, download, save) {
       if (asked || blob || !isWanted) return;
       const { signal } = (asked = new AbortController());
       if (!opener.isConnected) place.replaceChildren(opener);
-      const cached = talk.pictures.get(id);
+      const cached = needs.pictures.get(id);
       if (!cached) await new Promise((next) => setTimeout(next, GLANCE));
       const found = cached ?? (await load(id, { signal, wantsPreview: type === 'image/jpeg' }));
       if (signal.aborted) return;
@@ -123,7 +127,7 @@ export function setUpPictures(talk, download, save) {
       loaded.set(place, release);
     };
     if (!isWanted) place.replaceChildren(button(`${inside(name)}, ${size}\nLoad the picture`, { className: 'face', onclick }));
-    opener.onclick = () => blob && enlarge(pane, id, talk.pictures.get(id) ?? blob);
+    opener.onclick = () => blob && enlarge(pane, id, needs.pictures.get(id) ?? blob);
     // A long picture shows its top, because the whole of it would be a thin strip.
     image.onload = () => image.classList.toggle('long', image.naturalHeight > TALL * image.naturalWidth);
     // The browser does not know the format, or the file is damaged.
@@ -144,7 +148,7 @@ export function setUpPictures(talk, download, save) {
   /** Releases pictures that have left the page, or whose message is erased. */
   function tidy() {
     loaded.forEach((release, place) => place.isConnected || release());
-    if (dialog.open && talk.logs.erased.includes(enlarged)) dialog.close();
+    if (dialog.open && needs.logs.erased.includes(enlarged)) dialog.close();
   }
   return { show, tidy };
 }

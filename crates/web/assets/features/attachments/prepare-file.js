@@ -7,6 +7,13 @@ import { isHarmlessVideo } from './harmless-videos.js';
 import { preparePicture } from './prepare-picture.js';
 import { removeVideoLocation } from './video-location.js';
 
+/** A file as it can be sent. @typedef {{ name: string, body: Blob }} FileForm */
+
+/**
+ * The first form is the default, and a second one is the original. A file with a `problem` has none.
+ * @typedef {{ forms: FileForm[], problem?: string, warning?: string }} PreparedFile
+ */
+
 /** The server's limit for the name of a file. */
 const NAME_BYTES = 128;
 /** A name that is shortened keeps so much of its end, which has the extension, and often a version or a date. */

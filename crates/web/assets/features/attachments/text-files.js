@@ -3,6 +3,8 @@
 
 import { BREAK, asText } from '../../connection/wire.js';
 
+/** @import { Texts } from '../../connection/wire.js' */
+
 /** So many bytes of a file are shown. */
 export const SHOWN_BYTES = 512 * 1024;
 

@@ -6,6 +6,26 @@ import { LIMITS } from '../../store/action-limits.js';
 import { loadActions } from '../../store/action-storage.js';
 import { deleteUnneededFiles, loadFile, storeFile } from './file-storage.js';
 import { prepareFile } from './prepare-file.js';
+import { hasChanged } from '../../store/inputs.js';
+
+/** @import { Transfer } from '../../connection/transfer.js' */
+/** @import { FileForm, PreparedFile } from './prepare-file.js' */
+/** @import { Action, ActionKind, Attempt, NewAction } from '../../store/action-types.js' */
+/** @import { Keep } from '../../store/keep.js' */
+/** @import { Messages } from '../../store/messages.js' */
+/** @import { Outbox } from '../../store/outbox.js' */
+
+/**
+ * A file above the message field of a `pane`, before it is sent. It has its `forms`, and the chosen `form`, once it is prepared.
+ * @typedef {object} Attachment
+ * @property {string} key
+ * @property {string} pane
+ * @property {File} file
+ * @property {string} name
+ * @property {Promise<PreparedFile>} prepared
+ * @property {FileForm[]} forms
+ * @property {FileForm} [form]
+ */
 
 /** The server's limit for the text that goes with a file. */
 const CAPTION_BYTES = 1024;
@@ -21,7 +41,7 @@ function buildPath({ chat, text, target, isBroadcast }, name) {
   return `/${to}?file=${encodeURIComponent(name)}${caption}${reply}`;
 }
 
-/** @typedef {{ outbox: Talk['outbox'], keep: Keep, transfer: ReturnType<typeof import('./transfer.js').createTransfer>, split: Talk['messages']['split'], onChanged(): void }} Needs */
+/** @typedef {{ outbox: Outbox, keep: Keep, transfer: Transfer, split: Messages['split'], onChanged(): void }} UploadNeeds */
 
 export class Uploads {
   #needs;
@@ -29,13 +49,14 @@ export class Uploads {
   #own = new Map();
   /** How much of each running upload is sent, from 0 to 1. @type {Map<string, number>} */
   #progress = new Map();
-  /** Names the files and the login for which the storage was last tidied. */
-  #tidiedFor = '';
+  /** Counts the files that this tab has stored. */
+  #storedCount = 0;
 
-  /** @param {Needs} needs */
+  /** @param {UploadNeeds} needs */
   constructor(needs) {
     this.#needs = needs;
-    needs.outbox.define({
+    /** @type {Record<string, ActionKind>} */
+    this.kinds = {
       file: {
         limit: LIMITS.day,
         describe: ({ file }) => `File ${file?.name}`,
@@ -54,7 +75,7 @@ export class Uploads {
         send: (action, attempt) => this.#upload(action, attempt),
         onDone: (action) => this.#sendLongCaption(action),
       },
-    });
+    };
   }
 
   get actions() {
@@ -83,8 +104,9 @@ export class Uploads {
       this.#own.set(key, own);
       storeFile(key, form?.body ?? file).then((isStored) => {
         own.isStored = isStored;
+        this.#storedCount++;
         // The action or the login may have ended meanwhile.
-        this.#tidiedFor = '';
+        this.tidy();
         this.#needs.onChanged();
       });
       return {
@@ -98,14 +120,11 @@ export class Uploads {
     return this.#needs.outbox.add(...actions);
   }
 
-  /** Deletes the bytes that no action needs any more. @param {string} login names the login, with which actions come and go */
-  tidy(login) {
+  /** Deletes the bytes that no action needs any more. */
+  tidy() {
     const keys = this.actions.map(({ key }) => key);
     for (const key of this.#own.keys()) if (!keys.includes(key)) this.#own.delete(key);
-    const state = JSON.stringify([login, keys]);
-    if (state === this.#tidiedFor) return;
-    this.#tidiedFor = state;
-    deleteUnneededFiles(() => loadActions(this.#needs.keep).flatMap(({ key, file }) => (file ? key : [])));
+    if (hasChanged(this, [keys, this.#storedCount])) tidyFiles(this.#needs.keep);
   }
 
   /** @param {Action} action @returns {Promise<PreparedFile>} */
@@ -155,3 +174,6 @@ export class Uploads {
     this.#needs.outbox.add(...parts.map((part, at) => ({ ...part, key: `${key}-${at}`, order: order + (at + 1) / (parts.length + 1) })));
   }
 }
+
+/** Deletes the stored files that no action of any account needs. @param {Keep} keep */
+export const tidyFiles = (keep) => deleteUnneededFiles(() => loadActions(keep).flatMap(({ key, file }) => (file ? key : [])));

@@ -45,12 +45,12 @@ export class Probe {
     // Firefox delays the next WebSocket to an address after each one that fails, also that of the chat.
     const isThere = await isAnswering(this.#site);
     if (this.#isStopped) return;
-    if (!isThere) return this.#fail();
+    if (!isThere) return this.#showNotice();
     const socket = new WebSocket(`${this.#site.replace(/^http/, 'ws')}/lines`);
     /** @type {string[][]} */
     const data = [];
     socket.onopen = () => this.#ask();
-    socket.onclose = () => this.#fail();
+    socket.onclose = () => this.#showNotice();
     socket.onmessage = ({ data: line }) => {
       const reply = parseFinalLine(line);
       if (!reply) return void data.push(read(line).fields);
@@ -58,15 +58,15 @@ export class Probe {
       this.#learn(parseReport({ ...reply, data: data.splice(0) }));
     };
     this.#socket = socket;
-    this.#schedule(ANSWER_WITHIN, () => this.#fail());
+    this.#schedule(ANSWER_WITHIN, () => this.#showNotice());
   }
 
   #ask() {
     this.#socket?.send('status');
-    this.#schedule(ANSWER_WITHIN, () => this.#fail());
+    this.#schedule(ANSWER_WITHIN, () => this.#showNotice());
   }
 
-  #fail() {
+  #showNotice() {
     this.#disconnect();
     this.#schedule(ASK_EVERY, () => this.#connect());
     this.#learn(undefined);

@@ -3,6 +3,8 @@
 
 import { counting } from '../../widgets/dom.js';
 
+/** @import { Reply } from '../../connection/wire.js' */
+
 /** `site` is its address for browsers, if it has one. @typedef {{ id: number, role: string, address: string, site: string, isUp: boolean, lag?: number }} Replica */
 /** `by` has answered. `leader` is 0 if it knows none. @typedef {{ by: number, leader: number, term: number, spare: number, replicas: Replica[], details: string[][] }} Report */
 /** @typedef {'good' | 'warning' | 'problem'} Level */

@@ -4,8 +4,10 @@
 // In the texts, commands and settings stand between backticks.
 
 import { codeOf } from '../../connection/codes.js';
-import { formatAge } from '../oncall/wording.js';
 import { describeReplica, detailsOf } from './report.js';
+import { formatAge } from '../../store/dates.js';
+
+/** @import { Texts } from '../../connection/wire.js' */
 
 /** @typedef {import('./report.js').Report} Report */
 /** @typedef {import('../admin/host-setup.js').HostSetup} HostSetup */

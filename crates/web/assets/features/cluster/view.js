@@ -2,15 +2,19 @@
 // The dialog behind the green dot: the replicas, which one leads, and for admins what needs their attention.
 
 import { fetchHostSetup } from '../admin/host-setup.js';
-import { drawParts, hint, part } from '../oncall/sections.js';
-import { drawSentence } from '../oncall/verdicts.js';
-import { clock } from '../../store/log.js';
+import { drawParts, drawSentence, hint, part } from '../../widgets/sections.js';
 import { showDialog } from '../../widgets/dialogs.js';
 import { counting, el, put, sync } from '../../widgets/dom.js';
 import { icon } from '../../widgets/icons.js';
 import { Probe } from './probe.js';
 import { chooseBest, describeCluster, describeReplica } from './report.js';
 import { checkBackups, checkCertificates, checkPaging, checkReplicas } from './upkeep.js';
+import { clock } from '../../store/dates.js';
+
+/** @import { Link } from '../../connection/link.js' */
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Row } from '../../widgets/dom.js' */
 
 /** @typedef {import('./report.js').Report} Report */
 /** @typedef {import('./upkeep.js').Check} Check */
@@ -63,9 +67,9 @@ function drawRow(row, replica, { best, all, used }) {
 
 /**
  * `usedId` returns the replica to which the chat is connected, or 0.
- * @param {Talk} talk @param {Link} link @param {{ history: import('./report.js').LeaderHistory, usedId(): number, knownSetup?: import('../admin/host-setup.js').HostSetup }} watch
+ * @param {Needs} needs @param {Link} link @param {{ history: import('./report.js').LeaderHistory, usedId(): number, knownSetup?: import('../admin/host-setup.js').HostSetup }} watch
  */
-export function openClusterView(talk, link, { history, usedId, knownSetup }) {
+export function openClusterView(needs, link, { history, usedId, knownSetup }) {
   const summary = el('p', { role: 'status' });
   const change = el('p', { className: 'hint', role: 'status' });
   const rows = el('tbody');
@@ -77,22 +81,22 @@ export function openClusterView(talk, link, { history, usedId, knownSetup }) {
   const probes = new Map();
   // Without a majority, the replica does not answer this.
   let setup = knownSetup;
-  if (talk.profile.isAdmin) fetchHostSetup(talk).then((found) => (setup = found ?? setup));
+  if (needs.profile.isAdmin) fetchHostSetup(needs.session).then((found) => (setup = found ?? setup));
   dialog.addEventListener('close', () => {
     probes.forEach((probe) => probe.stop());
-    talk.schedule.showAll('cluster', false);
+    needs.oncall.schedule.showAll('cluster', false);
   });
 
   /** @param {Report} best @param {Report[]} all */
   function listUpkeep(best, all) {
     const now = Date.now();
-    const { candidates, rooms } = talk.schedule;
+    const { candidates, rooms } = needs.oncall.schedule;
     const failures = checkReplicas(best, all, setup);
     /** @type {Check[]} */
     let paging = [{ level: 'note', cause: 'checking your rooms' }];
     if (describeCluster(best).level === 'problem')
       paging = [{ level: 'problem', cause: 'alerts over HTTP page after about 30 seconds, and missed heartbeats do not' }];
-    else if (talk.hasQuorum && candidates.every((room) => rooms.get(room)?.reach))
+    else if (needs.session.hasQuorum && candidates.every((room) => rooms.get(room)?.reach))
       paging = checkPaging(
         best,
         candidates.map((room) => [room, rooms.get(room)?.reach]),
@@ -105,9 +109,12 @@ export function openClusterView(talk, link, { history, usedId, knownSetup }) {
     ];
   }
 
+  function update() {
+    for (const site of link.doors) if (!probes.has(site)) probes.set(site, new Probe(site, needs.changed));
+    needs.oncall.schedule.showAll('cluster', needs.profile.isAdmin);
+  }
+
   function draw() {
-    for (const site of link.doors) if (!probes.has(site)) probes.set(site, new Probe(site, talk.shell.changed));
-    talk.schedule.showAll('cluster', talk.profile.isAdmin);
     // Several addresses can lead to one replica.
     const all = [...new Map([...probes.values()].flatMap(({ report }) => (report ? [[report.by, report]] : []))).values()];
     const best = chooseBest(all);
@@ -133,7 +140,7 @@ export function openClusterView(talk, link, { history, usedId, knownSetup }) {
         makeRow,
         (row, { replica }) => drawRow(row, replica, { best, all, used: usedId() }),
       );
-    drawParts(upkeep, best && talk.profile.isAdmin ? listUpkeep(best, all) : []);
+    drawParts(upkeep, best && needs.profile.isAdmin ? listUpkeep(best, all) : []);
   }
-  return { dialog, draw };
+  return { dialog, update, draw };
 }

@@ -6,13 +6,17 @@ import { fetchHostSetup } from '../admin/host-setup.js';
 import { $, put } from '../../widgets/dom.js';
 import { LeaderHistory, describeDown, parseReport } from './report.js';
 import { openClusterView } from './view.js';
+import { hasChanged } from '../../store/inputs.js';
+
+/** @import { Needs } from './index.js' */
 
 /** Thousands of people may have a page open, but only a few are admins. */
 const ASK_EVERY = { admin: 2000, other: 10_000 };
 const CHANGE_SHOWN = 10_000;
 
-/** @param {Talk} talk @param {Connection} connection */
-export function setUpClusterWatch(talk, { link }) {
+/** @param {Needs} needs  */
+export function setUpClusterWatch(needs) {
+  const { link } = needs;
   const history = new LeaderHistory();
   /** That of the replica to which the chat is connected. @type {import('./report.js').Report | undefined} */
   let report;
@@ -24,24 +28,23 @@ export function setUpClusterWatch(talk, { link }) {
   let knownSetup;
   /** @type {ReturnType<typeof openClusterView> | undefined} */
   let view;
-  /** What the last draw has said. */
-  let drawn = '';
 
   $('state').onclick = () => {
-    view = openClusterView(talk, link, { history, usedId: () => (talk.isUp ? talk.replica : 0), knownSetup });
+    view = openClusterView(needs, link, { history, usedId: () => (needs.session.isUp ? needs.session.replica : 0), knownSetup });
+    view.update();
     view.draw();
   };
 
   function ask() {
-    [askedAt, askedDial] = [talk.now, link.dials];
-    if (isDemo === undefined && talk.profile.isAdmin) {
+    [askedAt, askedDial] = [needs.session.now, link.dials];
+    if (isDemo === undefined && needs.profile.isAdmin) {
       isDemo = false;
-      fetchHostSetup(talk).then((setup) => {
+      fetchHostSetup(needs.session).then((setup) => {
         knownSetup = setup;
         isDemo = setup?.supervisor === 'demo';
       });
     }
-    talk.ask(
+    needs.session.ask(
       ['status'],
       (reply) => {
         report = parseReport(reply);
@@ -55,33 +58,34 @@ export function setUpClusterWatch(talk, { link }) {
   function describe() {
     const { change } = history;
     const isRecent = isDemo && change && !view && Date.now() - change.time < CHANGE_SHOWN;
-    return [report && talk.isServed ? describeDown(report) : '', isRecent ? `Replica ${change.to} has taken over as leader.` : ''];
+    return [report && needs.session.isServed ? describeDown(report) : '', isRecent ? `Replica ${change.to} has taken over as leader.` : ''];
   }
 
   function drawIfChanged() {
-    if (`${describe()}` !== drawn) talk.shell.changed();
+    if (hasChanged(history, describe())) needs.changed();
   }
 
   /** Asks again when that is due. */
   function tick() {
     const isDue =
-      askedDial !== link.dials || talk.now - askedAt >= ASK_EVERY[talk.profile.isAdmin || report?.leader === 0 ? 'admin' : 'other'];
-    if (!talk.isServed) [report, askedAt] = [undefined, -Infinity];
+      askedDial !== link.dials ||
+      needs.session.now - askedAt >= ASK_EVERY[needs.profile.isAdmin || report?.leader === 0 ? 'admin' : 'other'];
+    if (!needs.session.isServed) [report, askedAt] = [undefined, -Infinity];
     else if (isDue && !document.hidden) ask();
     drawIfChanged();
   }
 
   function draw() {
-    const { isAdmin } = talk.profile;
+    const { isAdmin } = needs.profile;
     if (view?.dialog.open) view.draw();
     else view = undefined;
     const [warning, change] = describe();
-    drawn = `${[warning, change]}`;
+
     $('state').toggleAttribute('data-degraded', Boolean(warning));
     $('replicahealth').hidden = !warning || !isAdmin;
     put($('replicahealth'), isAdmin ? warning : '');
     put($('leaderchange'), change);
   }
 
-  return { draw, tick };
+  return { update: () => view?.dialog.open && view.update(), draw, poll: tick };
 }

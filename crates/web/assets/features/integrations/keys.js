@@ -2,8 +2,12 @@
 // Creates, lists and revokes the integration keys of a room.
 
 import { sentence } from '../../connection/wire.js';
-import { PASSWORD_REFUSALS, exchangeWithPassword } from '../login/with-password.js';
-import { explain, submit } from '../../store/people/requests.js';
+import { PASSWORD_REFUSALS } from '../passwords/with-password.js';
+import { explain, submit } from '../../store/requests.js';
+
+/** @import { Session } from '../../connection/session.js' */
+/** @import { Reply, Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
 
 /** @typedef {'page' | 'post' | 'calendar'} Purpose */
 /** How a key's `first` request was understood, and what it stored. The numbers are 0 for none. @typedef {{ first: string, message: number, recovered: number }} Readings */
@@ -23,9 +27,9 @@ const REFUSALS = {
   UNKNOWN: 'The servers did not confirm it. Try again.',
 };
 
-/** Fetches the keys of a room, the oldest first. @param {Talk} talk @param {string} room @returns {Promise<{ keys: Integration[], problem: string }>} */
-export async function listKeys(talk, room) {
-  const { data, problem } = await submit(talk, ['integration', room, 'readings'], REFUSALS);
+/** Fetches the keys of a room, the oldest first. @param {Session} session @param {string} room @returns {Promise<{ keys: Integration[], problem: string }>} */
+export async function listKeys(session, room) {
+  const { data, problem } = await submit(session, ['integration', room, 'readings'], REFUSALS);
   const parseTime = (/** @type {string} */ field) => (field === '-' ? 0 : Date.parse(field));
   /** @type {Integration[]} */
   const keys = [];
@@ -38,39 +42,41 @@ export async function listKeys(talk, room) {
   return { keys, problem };
 }
 
-/** Revokes a key, and resolves with the reason if that has failed. @param {Talk} talk @param {string} room @param {string} id */
-export async function revokeKey(talk, room, id) {
-  return (await submit(talk, ['integration', room, 'revoke', id], { ...REFUSALS, BAD_REQUEST: 'This key was already revoked.' })).problem;
+/** Revokes a key, and resolves with the reason if that has failed. @param {Session} session @param {string} room @param {string} id */
+export async function revokeKey(session, room, id) {
+  return (await submit(session, ['integration', room, 'revoke', id], { ...REFUSALS, BAD_REQUEST: 'This key was already revoked.' }))
+    .problem;
 }
 
 /**
  * Creates a key on a connection of its own, which logs in with the password. The result has the `key` if that has worked.
- * @param {Talk} talk @param {string} password @param {string} room @param {Purpose} purpose @param {string} name is empty if what was typed is no name
+ * @param {Needs} needs @param {string} password @param {string} room @param {Purpose} purpose @param {string} name is empty if what was typed is no name
  * @returns {Promise<{ id?: string, key?: string, problem: string }>}
  */
-export async function createKey(talk, password, room, purpose, name) {
+export async function createKey(needs, password, room, purpose, name) {
   if (!name) return { problem: sentence('BAD_NAME') };
-  if (!talk.isIn || !talk.hasQuorum) return { problem: 'Keys cannot be created while the servers are out of reach.' };
-  const { me } = talk;
-  const before = await listKeys(talk, room);
+  if (!needs.session.isServed) return { problem: 'Keys cannot be created while the servers are out of reach.' };
+  const { me } = needs;
+  const before = await listKeys(needs.session, room);
   if (before.problem) return { problem: before.problem };
   /** @type {Reply} */
   let reply = { data: [] };
   let mayHaveLostKey = false;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     if (attempt) await new Promise((resolve) => setTimeout(resolve, ATTEMPT_PAUSE));
-    [reply] = await exchangeWithPassword(talk, password, [['integration', room, 'create', purpose, name]]);
+    [reply] = await needs.passwords.exchange(password, [['integration', room, 'create', purpose, name]]);
     mayHaveLostKey ||= reply.code === 'UNKNOWN';
     if (reply.code !== 'UNKNOWN') break;
   }
   const [, , id, key] = reply.fields ?? [];
-  if (mayHaveLostKey && talk.me === me) revokeLostKeys(talk, room, name, [id, ...before.keys.map((known) => known.id)]);
+  if (mayHaveLostKey && needs.me === me) revokeLostKeys(needs, room, name, [id, ...before.keys.map((known) => known.id)]);
   return { id, key, problem: explain(reply, REFUSALS) };
 }
 
-/** Revokes the keys that attempts without a reply have created. @param {Talk} talk @param {string} room @param {string} name @param {string[]} keptIds */
-async function revokeLostKeys(talk, room, name, keptIds) {
-  for (const key of (await listKeys(talk, room)).keys) {
-    if (key.creator === talk.me && key.name === name && !key.used && !keptIds.includes(key.id)) await revokeKey(talk, room, key.id);
+/** Revokes the keys that attempts without a reply have created. @param {Needs} needs @param {string} room @param {string} name @param {string[]} keptIds */
+async function revokeLostKeys(needs, room, name, keptIds) {
+  for (const key of (await listKeys(needs.session, room)).keys) {
+    if (key.creator === needs.me && key.name === name && !key.used && !keptIds.includes(key.id))
+      await revokeKey(needs.session, room, key.id);
   }
 }

@@ -1,6 +1,8 @@
 // @ts-check
 // Says in words what the requests with a key have shown about the setup of its sender. Pure.
 
+/** @import { Texts } from '../../connection/wire.js' */
+
 /** @typedef {import('./keys.js').Integration} Integration */
 
 /** @type {Texts} */

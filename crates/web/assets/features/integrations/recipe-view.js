@@ -2,36 +2,21 @@
 // Shows a new key in its recipe, and watches for its first request and its first recovery. Closing the dialog removes the key from the page.
 
 import { BREAK, inside, message } from '../../connection/wire.js';
-import { submit } from '../../store/people/requests.js';
+import { submit } from '../../store/requests.js';
 import { showDialog } from '../../widgets/dialogs.js';
 import { button, el, put } from '../../widgets/dom.js';
 import { listKeys } from './keys.js';
 import { describeReading, describeRecovery } from './readings.js';
+import { copyBox } from '../../widgets/secrets.js';
+
+/** @import { Session } from '../../connection/session.js' */
 
 const POLL_INTERVAL = 1500;
 const TITLE_LENGTH_MAX = 80;
 
-/** @param {string} label @param {string} text */
-export function copyBox(label, text) {
-  const code = el('pre', { tabIndex: 0, role: 'group', ariaLabel: label }, text);
-  const copy = button('Copy', { ariaLabel: `Copy: ${label}` });
-  const result = el('small', { role: 'status' });
-  copy.onclick = async () => {
-    // Only pages with HTTPS may copy.
-    const isCopied = await navigator.clipboard?.writeText(text).then(
-      () => true,
-      () => false,
-    );
-    if (!isCopied) getSelection()?.selectAllChildren(code);
-    put(result, isCopied ? 'Copied.' : 'Copy the selected text.');
-  };
-  copy.onblur = () => put(result, '');
-  return el('div', { className: 'copy-box' }, el('div', {}, el('b', {}, label), result, copy), code);
-}
-
-/** Fetches the beginning of a message, or nothing if it is gone. @param {Talk} talk @param {number} id */
-async function fetchTitle(talk, id) {
-  const { data } = await submit(talk, ['thread', String(id), `>${id - 1}`, '1']);
+/** Fetches the beginning of a message, or nothing if it is gone. @param {Session} session @param {number} id */
+async function fetchTitle(session, id) {
+  const { data } = await submit(session, ['thread', String(id), `>${id - 1}`, '1']);
   const found = data
     .filter(([word]) => word === 'past')
     .map(message)
@@ -57,9 +42,9 @@ function listWarnings(kind, { purpose, hosts }) {
 
 /**
  * Resolves when the dialog is closed.
- * @param {Talk} talk @param {import('./recipes.js').Kind} kind @param {import('./recipes.js').Setup} setup
+ * @param {Session} session @param {import('./recipes.js').Kind} kind @param {import('./recipes.js').Setup} setup
  */
-export function showRecipe(talk, kind, setup) {
+export function showRecipe(session, kind, setup) {
   const steps = kind
     .write(setup)
     .map(({ instruction, label = '', text }) => el('li', {}, instruction && el('p', {}, instruction), text ? copyBox(label, text) : ''));
@@ -80,7 +65,7 @@ export function showRecipe(talk, kind, setup) {
   async function showReadings(key, { first, message: id, recovered }) {
     if (!reading.textContent) {
       reading.className = first === 'unreadable' ? 'error' : '';
-      put(reading, describeReading(first, id ? await fetchTitle(talk, id) : ''));
+      put(reading, describeReading(first, id ? await fetchTitle(session, id) : ''));
     }
     recovery.className = recovered ? 'arrived' : '';
     put(recovery, kind.lacksRecovery ? '' : describeRecovery(key));
@@ -88,7 +73,7 @@ export function showRecipe(talk, kind, setup) {
 
   async function checkArrival() {
     if (!dialog.open) return;
-    const { keys, problem } = await listKeys(talk, setup.room);
+    const { keys, problem } = await listKeys(session, setup.room);
     const key = keys.find(({ id }) => id === setup.id);
     if (!key || key.used) {
       arrival.className = key ? 'arrived' : 'error';

@@ -5,29 +5,43 @@ import { describeEnd, tomorrowMorning } from '../../store/people/quiet-hours.js'
 import { showMenu } from '../../widgets/dialogs.js';
 import { all, el, visible } from '../../widgets/dom.js';
 import { labelControl, showRequestForm } from '../../widgets/forms.js';
-import { toLocalInput } from '../oncall/wording.js';
 import { CHOICES } from './times.js';
+import { toLocalInput } from '../../store/dates.js';
+
+/** @import { MenuEntry } from '../feature.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Item } from '../../store/item-types.js' */
 
 /** @typedef {import('./saved-messages.js').SavedItem} SavedItem */
 
 const OTHER = 'Other time…';
 const NONE = 'No reminder';
 
-/** Saves a message of the open chat at once, and then offers a reminder. @param {Talk} talk @param {Acts} acts @param {number} id */
-export function saveForLater(talk, acts, id) {
-  if (!talk.saved.items.has(id)) talk.saved.save(talk.open, id);
-  const item = talk.saved.items.get(id);
-  // On a touch screen, the buttons of a message are gone by now.
-  const [opener = all('.line').find((row) => row.item?.id === id)] = visible('#tools [name=menu]');
-  if (item && opener) offerReminder(talk, acts, item, opener);
+/** Returns the entries for the menu of a message. @param {Needs} needs @param {Item} item @returns {MenuEntry[]} */
+export function listEntries(needs, { id }) {
+  const save = { name: 'later', run: () => saveForLater(needs, id) };
+  if (!needs.saved.items.has(id)) return id ? [{ ...save, label: 'Save for later' }] : [];
+  return [
+    { ...save, label: 'Remind me…', icon: 'clock' },
+    { name: 'unsave', label: 'Remove from Later', icon: 'check', run: () => needs.saved.remove(needs.chats.open, id) },
+  ];
 }
 
-/** @param {Talk} talk @param {Acts} acts @param {SavedItem} item @param {Element} opener */
-export function offerReminder(talk, acts, { chat, id, due }, opener) {
+/** Saves a message of the open chat at once, and then offers a reminder. @param {Needs} needs @param {number} id */
+function saveForLater(needs, id) {
+  if (!needs.saved.items.has(id)) needs.saved.save(needs.chats.open, id);
+  const item = needs.saved.items.get(id);
+  // On a touch screen, the buttons of a message are gone by now.
+  const [opener = all('.line').find((row) => row.item?.id === id)] = visible('#tools [name=menu]');
+  if (item && opener) offerReminder(needs, item, opener);
+}
+
+/** @param {Needs} needs @param {SavedItem} item @param {Element} opener */
+export function offerReminder(needs, { chat, id, due }, opener) {
   /** @param {number} time */
   function remindAt(time) {
-    if (time || due) talk.saved.save(chat, id, time);
-    acts.showNotice(time ? `You will be reminded: ${describeEnd(time, Date.now())}.` : 'Saved. You find it in Activity, under Later.');
+    if (time || due) needs.saved.save(chat, id, time);
+    needs.showNotice(time ? `You will be reminded: ${describeEnd(time, Date.now())}.` : 'Saved. You find it in Activity, under Later.');
   }
 
   const entries = [...Object.keys(CHOICES), OTHER, NONE].map((label) => ({ name: label, label, icon: label === NONE ? 'later' : 'clock' }));

@@ -7,6 +7,11 @@ import { message } from '../../connection/wire.js';
 import { LIMITS } from '../../store/action-limits.js';
 import { describeSaved } from './times.js';
 
+/** @import { Line } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Action, ActionKind } from '../../store/action-types.js' */
+/** @import { Item } from '../../store/item-types.js' */
+
 /** `due` is the time of the reminder, or 0. @typedef {{ id: number, chat: string, due: number }} SavedItem */
 
 const DONE = 'done';
@@ -27,11 +32,13 @@ export class SavedMessages {
   #waiting = [];
   /** The messages that have been requested. One that has not arrived is `undefined`. @type {Map<number, Line | undefined>} */
   #lines = new Map();
+  /** The items that are shown without their messages. @type {Map<number, string>} */
+  #wanted = new Map();
   #isStale = true;
 
-  /** @param {Talk} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Needs} needs */
+  constructor(needs) {
+    this.needs = needs;
   }
 
   /** The `value` of an action is the last field of `later`. @type {Record<string, ActionKind>} */
@@ -70,39 +77,42 @@ export class SavedMessages {
 
   /** Saves a message, and replaces its reminder by one at the time `due`, or by none. @param {string} chat @param {number} id */
   save(chat, id, due = 0) {
-    this.talk.outbox.add({ kind: 'later', chat, target: id, value: due ? new Date(due).toISOString() : '' });
+    this.needs.outbox.add({ kind: 'later', chat, target: id, value: due ? new Date(due).toISOString() : '' });
   }
 
   /** @param {string} chat @param {number} id */
   remove(chat, id) {
-    this.talk.outbox.add({ kind: 'later', chat, target: id, value: DONE });
+    this.needs.outbox.add({ kind: 'later', chat, target: id, value: DONE });
   }
 
   /** Writes a text into the person's chat with themselves, and saves it. @param {string} when a duration or a time @param {string} text */
   remind(when, text) {
-    return this.talk.outbox.submit({ kind: 'remind', chat: this.talk.me, text, value: when });
+    return this.needs.outbox.submit({ kind: 'remind', chat: this.needs.me, text, value: when });
   }
 
   /** Labels the rows of saved messages. @param {Item[]} rows @param {number} now */
   annotate(rows, now) {
     for (const row of rows) {
       const item = this.items.get(row.id);
-      if (item) row.savedLabel = describeSaved(item.due, now);
+      if (item) (row.marks ??= []).push({ look: 'savedmark', icon: 'later', label: describeSaved(item.due, now) });
     }
   }
 
-  /** Returns an item's message, and fetches it if it is not known. @param {SavedItem} item */
+  /** Returns an item's message. The next tick fetches one that is not known. @param {SavedItem} item */
   getLine({ id, chat }) {
-    const { talk } = this;
-    if (!this.#lines.has(id) && talk.isIn) {
-      this.#lines.set(id, undefined);
-      talk.ask(['history', chat, id + 1, 1], ({ data }) => {
-        const line = data.map(message).find((found) => found.id === id && !talk.logs.erased.includes(id));
-        if (!line) this.#forget((item) => item.id === id);
-        else if (this.#lines.has(id)) this.#lines.set(id, line);
-      });
-    }
-    return this.#lines.get(id);
+    if (!this.#lines.has(id)) this.#wanted.set(id, chat);
+    return this.#lines.get(id) ?? this.needs.logs.get(chat)?.find(id);
+  }
+
+  /** @param {number} id @param {string} chat */
+  #fetchLine(id, chat) {
+    const { logs, session } = this.needs;
+    this.#lines.set(id, undefined);
+    session.ask(['history', chat, id + 1, 1], ({ data }) => {
+      const line = data.map(message).find((found) => found.id === id && !logs.erased.includes(id));
+      if (!line) this.#forget((item) => item.id === id);
+      else if (this.#lines.has(id)) this.#lines.set(id, line);
+    });
   }
 
   /** Events may have been missed. */
@@ -113,7 +123,9 @@ export class SavedMessages {
 
   /** Replies come in order, so a long list waits until the messages of the open chat have arrived. */
   tick() {
-    if (this.#isStale && this.talk.chats.isListed && !this.talk.log?.asked) this.#fetch();
+    for (const [id, chat] of this.#wanted) this.#fetchLine(id, chat);
+    this.#wanted.clear();
+    if (this.#isStale && this.needs.chats.isListed && !this.needs.logs.shown?.asked) this.#fetch();
   }
 
   /** Returns whether the event is about a saved message. @param {string[]} event */
@@ -140,7 +152,7 @@ export class SavedMessages {
 
   #fetch() {
     this.#isStale = false;
-    this.talk.ask(['later'], ({ data }) => {
+    this.needs.session.ask(['later'], ({ data }) => {
       this.#stored = new Map(data.map(([, ...fields]) => [Number(fields[0]), parseItem(fields)]));
       this.isKnown = true;
       this.#update();

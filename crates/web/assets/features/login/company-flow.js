@@ -2,8 +2,10 @@
 // The browser's side of the code flow of OpenID Connect. Pure.
 
 import { sentence } from '../../connection/wire.js';
-import { explain } from '../../store/people/requests.js';
+import { explain } from '../../store/requests.js';
 import { sha256 } from './sha256.js';
+
+/** @import { Reply, Texts } from '../../connection/wire.js' */
 
 /**
  * Why a person goes to the provider: to sign in, to link the `account`, to use a link's `token` for it, or to get a pass for a `dialog`.

@@ -5,6 +5,10 @@
 
 import { sha256 } from './sha256.js';
 
+/** @import { Keep } from '../../store/keep.js' */
+
+/** A ticket to be revoked. @typedef {[name: string, hash: string]} Ending */
+
 /** Whether a secret is a ticket, and not a password. @param {string | undefined} secret */
 export const isTicket = (secret) => Boolean(secret?.startsWith('ticket-'));
 

@@ -1,7 +1,6 @@
 // @ts-check
 // The page of a link from an admin or the operator. It takes the place of the sign-in form or the chats, until the link is used or left.
 
-import { CHECKLIST_OWNER } from '../admin/checklist.js';
 import { isExposed } from '../../connection/exposure.js';
 import { addressOf, asName, inside, sentence } from '../../connection/wire.js';
 import { asDisplayName, checkDisplayName } from '../../store/names.js';
@@ -10,9 +9,14 @@ import { onSubmit, textField } from '../../widgets/forms.js';
 import { confirmAccount } from './company-account.js';
 import { askCompany } from './company-flow.js';
 import { PASSWORD_HINT } from './new-password.js';
-import { setUpNotificationOffer } from './notification-offer.js';
-import { goToProvider, learnWaysIn } from './provider.js';
+
+import { goToProvider } from './provider.js';
 import { Redemption, createsAccount, tokenIn } from './redemption.js';
+import { CHECKLIST_OWNER } from './lost-login.js';
+
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Store } from '../../store/store.js' */
 
 const ROOM_LIST = new Intl.ListFormat('en-GB');
 /** @type {Texts} */
@@ -41,17 +45,14 @@ function describeLink({ kind, by, rooms, name }) {
   return `${inside(by)} invites you to ${rooms.length ? ROOM_LIST.format(rooms.map(inside)) : 'this team'}.`;
 }
 
-/**
- * Returns the function that draws the page, and tells whether it is shown. Call this before anything else reads the page's address.
- * @param {Talk} talk @param {Connection} connection @param {{ changed(): void, signOut(): void }} acts
- * @param {import('./company-flow.js').Callback} [callback]
- */
-export function setUpLinkPage(talk, connection, { changed, signOut }, callback) {
+/** @param {Needs} needs @param {import('./company-flow.js').Callback} [callback] */
+export function setUpLinkPage(needs, callback) {
+  const { changed, signOut } = needs;
   const content = el('div');
   const signedIn = el('p', { className: 'hint' });
-  const leave = button('', { onclick: () => (hasRooms() && !talk.login.account ? acceptAfterLogin() : close()) });
+  const leave = button('', { onclick: () => (hasRooms() && !needs.login.account ? acceptAfterLogin() : close()) });
   const join = button('', { className: 'main', onclick: acceptAfterLogin });
-  const offer = setUpNotificationOffer(talk, changed);
+
   const page = el(
     'main',
     { id: 'linkpage' },
@@ -65,6 +66,8 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   let newcomer;
   /** Whether a welcome link has just set the password. */
   let isWelcomed = false;
+  /** The account that is offered notifications. Its first login clears the browser's storage, so that is stored afterwards. */
+  let offerTo = '';
 
   const hasRooms = () => Boolean(current?.link?.rooms.length);
 
@@ -73,18 +76,20 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
     hide();
   }
 
-  /** Joins the rooms of an invitation, and opens the first. @param {Redemption} redemption */
-  async function accept(redemption) {
+  /** Joins the rooms of an invitation, and opens the first. @param {Redemption} redemption @param {Pick<Store, 'chats' | 'session'>} store */
+  async function accept(redemption, store) {
     const rooms = redemption.link?.rooms ?? [];
-    const problem = await redemption.accept(talk);
+    const problem = await redemption.accept(store);
     if (!current) forgetToken();
-    if (problem) return talk.fail(problem);
-    const first = rooms.find((room) => talk.chats.get(room));
-    const missed = rooms.filter((room) => !talk.chats.get(room));
+    if (problem) return needs.showNotice(problem);
+    const first = rooms.find((room) => store.chats.get(room));
+    const missed = rooms.filter((room) => !store.chats.get(room));
     if (first) location.hash = addressOf(first);
     if (missed.length)
-      talk.fail(`You could not join ${ROOM_LIST.format(missed.map(inside))}. You were removed from there, or a limit has been reached.`);
-    offer.makeTo(talk.me);
+      needs.showNotice(
+        `You could not join ${ROOM_LIST.format(missed.map(inside))}. You were removed from there, or a limit has been reached.`,
+      );
+    offerTo = needs.login.me;
   }
 
   function close() {
@@ -103,7 +108,8 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   function takeLink() {
     const token = tokenIn(location.hash);
     if (token === undefined) return;
-    history.replaceState(null, '', talk.open ? addressOf(talk.open) : location.pathname);
+    const chat = needs.getStore()?.chats.open;
+    history.replaceState(null, '', chat ? addressOf(chat) : location.pathname);
     document.querySelectorAll('dialog').forEach((dialog) => dialog.close());
     withStorage((storage) => storage.setItem(STORED_TOKEN, token));
     open(token);
@@ -112,7 +118,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   /** @param {string} token */
   function open(token) {
     pending = undefined;
-    current = new Redemption(talk.shell.exchange, token);
+    current = new Redemption(needs.site.exchange, token);
     check(current);
   }
 
@@ -120,7 +126,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   async function check(redemption) {
     content.replaceChildren(el('h1', {}, 'One moment'), el('p', { role: 'status' }, 'Checking the link…'));
     changed();
-    await Promise.all([redemption.describe(), learnWaysIn(talk)]);
+    await Promise.all([redemption.describe(), needs.site.learnWaysIn()]);
     show(redemption);
   }
 
@@ -164,9 +170,9 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
     /** @param {boolean} isOn */
     function useProvider(isOn) {
       password.row.hidden = isOn;
-      put(submit, isOn ? `Sign in with ${talk.shell.provider}` : hasAccount ? 'Set password' : 'Create account');
+      put(submit, isOn ? `Sign in with ${needs.site.provider}` : hasAccount ? 'Set password' : 'Create account');
     }
-    useProvider(Boolean(talk.shell.provider) && ['invite', 'welcome'].includes(link.kind));
+    useProvider(Boolean(needs.site.provider) && ['invite', 'welcome'].includes(link.kind));
     const form = el('form', {}, warning, name.row, hasAccount ? '' : display.row, password.row, error, submit);
     onSubmit(form, submit, error, async () => {
       const displayName = asDisplayName(display.input.value);
@@ -193,35 +199,35 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   async function redeemThroughProvider(token, link, typedName, displayName) {
     const account = asName(typedName.trim().replace(/^@/, ''));
     if (!account || account.startsWith('#')) return typedName.trim() ? sentence('BAD_NAME') : 'Choose an account name.';
-    if (callback?.purpose?.token !== token) return goToProvider(talk, { kind: 'redeem', token, account, displayName });
+    if (callback?.purpose?.token !== token) return goToProvider(needs, { kind: 'redeem', token, account, displayName });
     const { purpose, grant, problem } = callback;
     callback = undefined;
     if (problem) return problem;
     /** @param {string[]} confirmed @param {HTMLDialogElement} dialog */
     async function redeem(confirmed, dialog) {
-      const reply = await askCompany(async () => (await talk.shell.exchange([['company', 'redeem', token, account, ...confirmed]]))[0]);
+      const reply = await askCompany(async () => (await needs.site.exchange([['company', 'redeem', token, account, ...confirmed]]))[0]);
       if (!reply.fields) return reply.problem;
       dialog.close();
       enter(link, reply.fields[3], reply.fields[4], displayName);
       return '';
     }
     const parts = [el('p', {}, `Whoever has that account can sign in here as ${inside(account)}.`)];
-    return confirmAccount(talk, purpose, grant, { title: 'Is this your company account?', action: 'Continue', parts, link: redeem });
+    return confirmAccount(needs, purpose, grant, { title: 'Is this your company account?', action: 'Continue', parts, link: redeem });
   }
 
   /** Signs in to the link's account, and opens its first room. @param {NonNullable<Redemption['link']>} link @param {string} name @param {string} password @param {string} displayName */
   function enter(link, name, password, displayName) {
-    const before = talk.login.account?.name;
-    if (before === name) talk.login.out('');
+    const before = needs.login.account?.name;
+    if (before === name) needs.login.out('');
     else if (before) signOut();
     close();
     history.replaceState(null, '', link.rooms.length ? addressOf(link.rooms[0]) : location.pathname);
-    connection.signIn('login', name, password);
+    needs.signIn('login', name, password);
     // What the browser has stored under this name belongs to a deleted account.
-    if (talk.login.account) talk.login.account.isNew = createsAccount(link.kind);
+    if (needs.login.account) needs.login.account.isNew = createsAccount(link.kind);
     isWelcomed = link.kind === 'welcome';
-    offer.makeTo(name);
-    if (link.kind === 'admin') talk.keep.set(CHECKLIST_OWNER, name);
+    offerTo = name;
+    if (link.kind === 'admin') needs.keep.set(CHECKLIST_OWNER, name);
     newcomer = displayName ? { name, displayName } : undefined;
   }
 
@@ -233,25 +239,33 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
   const stored = withStorage((storage) => storage.getItem(STORED_TOKEN));
   if (stored && !current) open(stored);
 
-  return function draw() {
-    offer.draw(Boolean(current));
-    if (pending && talk.isIn) {
-      accept(pending);
-      pending = undefined;
+  /** Does what has waited for a login. */
+  function update() {
+    const store = needs.getStore();
+    if (!store?.session.isLoggedIn) return;
+    const { profile } = store;
+    if (pending) accept(pending, store);
+    pending = undefined;
+    if (offerTo === needs.login.me) {
+      needs.keep.set('offerTo', offerTo);
+      offerTo = '';
     }
-    if (newcomer?.name === talk.me && talk.isIn) {
-      talk.profile.setDisplayName(newcomer.displayName).then((problem) => talk.fail(problem));
+    if (newcomer?.name === needs.login.me) {
+      profile.setDisplayName(newcomer.displayName).then(needs.showNotice);
       newcomer = undefined;
     }
-    if (isWelcomed && talk.profile.resets.length) {
+    if (isWelcomed && profile.resets.length) {
       // The server records a first password like a reset. That is no news to the person who has just chosen it.
-      if (talk.profile.resets.length === 1) talk.profile.dismissResets();
+      if (profile.resets.length === 1) profile.dismissResets();
       isWelcomed = false;
     }
-    if (!current) return false;
+  }
+
+  function draw() {
+    if (!current) return;
     // The end of a login resets the document, which removes this page.
     if (!page.isConnected) document.body.append(page);
-    const me = talk.login.account?.name;
+    const me = needs.login.account?.name;
     const losesLogin = me && current.link && current.link.name !== me;
     put(
       signedIn,
@@ -264,6 +278,7 @@ export function setUpLinkPage(talk, connection, { changed, signOut }, callback) 
     content.querySelector('form button')?.classList.toggle('main', join.hidden);
     if (hasRooms()) put(leave, me ? 'Not now' : 'Sign in with an existing account');
     else put(leave, me ? `Continue as ${me}` : 'Go to sign-in');
-    return true;
-  };
+  }
+
+  return { update, draw, isShown: () => Boolean(current) };
 }

@@ -3,22 +3,52 @@
 
 import { codeOf } from '../../connection/codes.js';
 import { addEndings, clear, ended, endings, isTicket } from './ending.js';
-import { labelFor } from '../devices/devices.js';
-import { saved } from '../../store/recent-messages.js';
-import { takeDrafts } from '../../store/drafts.js';
+import { labelFor } from '../../store/devices.js';
+
 import { explainRefusal } from '../../store/rooms.js';
 import { LOSS, SIGNED_OUT, SIGNED_OUT_SUSPENDED, SUSPENDED, deleteChats, deleteUnsent, endLoss, markPasswordChange, recordLoss } from './lost-login.js';
 import { sha256 } from './sha256.js';
-import { storePass } from './with-password.js';
 import { sentence } from '../../connection/wire.js';
+import { storePass } from './pass.js';
+
+/** @import { Flight, Session } from '../../connection/session.js' */
+/** @import { Site } from '../../connection/site.js' */
+/** @import { Reply, Texts } from '../../connection/wire.js' */
+/** @import { Keep } from '../../store/keep.js' */
+/** @import { Store } from '../../store/store.js' */
+
+/**
+ * @typedef {object} LoginHost
+ * @property {Keep} keep
+ * @property {Keep} tab
+ * @property {Pick<Site, 'isSignUpClosed'>} site
+ * @property {() => Session} getSession
+ * @property {() => Pick<Store, 'me' | 'outbox' | 'fetchFirstScreen'> | undefined} getStore
+ * @property {(name: string) => void} openStore
+ * @property {() => void} reset drops the store, and replaces the session
+ * @property {() => void} leave ends the connection
+ * @property {(hasFirstScreen: boolean) => void} onAccepted
+ * @property {() => void} onTicket
+ * @property {(why: string) => void} onEnded
+ */
+/** @typedef {{ op: string, name: string, secret: string, isNew: boolean, isUnsure: boolean, isKnown: boolean }} Account */
 
 export class Login {
   /** @type {Account | null} */
   account = null;
 
-  /** @param {Talk} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {LoginHost} host */
+  constructor(host) {
+    this.host = host;
+  }
+
+  get session() {
+    return this.host.getSession();
+  }
+
+  /** The account whose chats are shown, if there is one. */
+  get me() {
+    return this.host.getStore()?.me ?? '';
   }
 
   /**
@@ -26,8 +56,8 @@ export class Login {
    * @param {string} op @param {string} name @param {string} secret
    */
   sign(op, name, secret) {
-    this.talk.forget();
-    this.talk.login.account = { op, name, secret, isNew: op === 'create', isUnsure: false, isKnown: false };
+    this.host.reset();
+    this.account = { op, name, secret, isNew: op === 'create', isUnsure: false, isKnown: false };
   }
 
   /**
@@ -35,55 +65,54 @@ export class Login {
    * @param {string} name
    */
   speakFor(name) {
-    const { talk } = this;
-    if (talk.me === name) return;
+    const { host } = this;
+    if (this.me === name) return;
     const isOther = (/** @type {Keep} */ storage, /** @type {string} */ key) => this.account?.isNew || storage.get(key) !== name;
-    if (isOther(talk.tab, 'of')) talk.tab.clear();
-    if (isOther(talk.keep, 'name')) {
-      deleteChats(talk.keep);
-      talk.keep.set('seenReset');
+    if (isOther(host.tab, 'of')) host.tab.clear();
+    if (isOther(host.keep, 'name')) {
+      deleteChats(host.keep);
+      host.keep.set('seenReset');
     }
-    if (this.account?.isNew) deleteUnsent(talk.keep);
-    talk.tab.set('of', name);
-    talk.keep.set('name', name);
-    talk.me = name;
-    talk.outbox.open(talk.keep, talk.tab, name);
-    takeDrafts(talk.keep, talk.tab, name);
-    talk.people.restore();
-    talk.groups.restore();
-    talk.pins.restore();
-    talk.savedOnCall.restore();
-    talk.alerts.levels = new Map(talk.keep.get('muted', []).map((/** @type {string} */ other) => [other, 'nothing']));
+    if (this.account?.isNew) deleteUnsent(host.keep);
+    host.tab.set('of', name);
+    host.keep.set('name', name);
+    host.openStore(name);
   }
 
   /** With a ticket, what this browser has stored can be read before a replica has accepted the login. */
   readStored() {
-    const { talk } = this;
+    const { host } = this;
     const login = this.account;
-    if (!login || talk.me || !isTicket(login.secret) || talk.keep.get('name') !== login.name) return;
+    if (!login || this.me || !isTicket(login.secret) || host.keep.get('name') !== login.name) return;
     login.isKnown = true;
     this.speakFor(login.name);
-    Object.keys(saved(talk.keep)).forEach((name) => talk.chats.meet(name));
-    for (const [room, { lines }] of talk.pins.rooms) if (lines.length) talk.chats.meet(room);
-    for (const room of [...talk.schedule.rooms.keys(), ...talk.incidents.open.map((incident) => incident.room)]) talk.chats.meet(room);
-  }
+    }
 
   /** The answer to `create` was lost, so the account may exist. A login finds out. */
   doubtCreation() {
     if (this.account) Object.assign(this.account, { op: 'login', isUnsure: true });
   }
 
+  /** @param {Flight} flight @param {string} code */
+  onRefusedForNow(flight, code) {
+    if (code === 'UNKNOWN' && flight.fields[0] === 'create' && this.account) {
+      this.doubtCreation();
+      flight.fields = ['login', this.account.name, this.account.secret];
+    }
+    if (code === 'NOT_LOGGED_IN' && this.session.isLoggedIn) this.enter();
+  }
+
   /** With `asksForChats`, the first reads follow at once, which saves a round trip. */
   enter(asksForChats = false) {
     const { op, name, secret } = /** @type {Account} */ (this.account);
-    this.talk.isIn = false;
-    this.talk.ask([op, name, secret], (reply) => this.entered(reply, asksForChats), { isEntry: true });
-    if (asksForChats) this.talk.fetchChats();
+    this.session.isLoggedIn = false;
+    this.session.ask([op, name, secret], (reply) => this.entered(reply, asksForChats), { isEntry: true });
+    if (asksForChats) this.host.getStore()?.fetchFirstScreen();
   }
 
   /** @param {Reply} reply @param {boolean} hasAskedForChats */
   entered({ fields, code, reason }, hasAskedForChats) {
-    const { talk } = this;
+    const { host } = this;
     const login = /** @type {Account} */ (this.account);
     // The account was not created, or has another password. The answer to `create` tells which.
     if (login.isUnsure && (code === 'NO_SUCH_USER' || code === 'WRONG_PASSWORD')) {
@@ -93,62 +122,60 @@ export class Login {
     if (code === 'WRONG_PASSWORD' && this.renew()) return;
     if (code) {
       // Another account may have this name one day.
-      if (code === 'NO_SUCH_USER' && talk.tab.get('of') === login.name) talk.tab.clear();
-      if (code === 'NO_SUCH_USER' && talk.keep.get('name') === login.name) deleteUnsent(talk.keep);
+      if (code === 'NO_SUCH_USER' && host.tab.get('of') === login.name) host.tab.clear();
+      if (code === 'NO_SUCH_USER' && host.keep.get('name') === login.name) deleteUnsent(host.keep);
       const isNew = login.op === 'create';
       const closed = 'Sign-up is closed here. Ask an admin for an invitation link, or the operator of this server for an account (see accounts.signup).';
       /** @type {Texts} */
       const own = { FORBIDDEN: isNew ? closed : login.isKnown ? SIGNED_OUT_SUSPENDED : SUSPENDED };
-      if (!isNew && !isTicket(login.secret) && !talk.shell.isSignUpClosed) own.NO_SUCH_USER = 'No account has this name. Sign up creates it.';
+      if (!isNew && !isTicket(login.secret) && !host.site.isSignUpClosed) own.NO_SUCH_USER = 'No account has this name. Sign up creates it.';
       if (isTicket(login.secret)) own.WRONG_PASSWORD = SIGNED_OUT;
       own.BAD_NAME = explainRefusal(code, reason);
       return this.lose(sentence(code, own), code === 'FORBIDDEN');
     }
     Object.assign(login, { op: 'login', isUnsure: false, isKnown: true, name: fields?.[2] });
-    endLoss(talk.keep, login.secret);
+    endLoss(host.keep, login.secret);
     this.speakFor(login.name);
-    if (login.secret.startsWith('ticket-pass-')) storePass(talk, login.secret);
+    if (login.secret.startsWith('ticket-pass-')) storePass(host.tab, login.secret);
     // The replica has greeted before it knew its cluster. The next greeting has the id.
-    if (!talk.greetedCluster) return talk.shell.leave();
-    if (talk.cluster && talk.cluster !== talk.greetedCluster) return this.startOver();
-    talk.keep.set('cluster', (talk.cluster = talk.greetedCluster));
-    talk.isIn = talk.hasQuorum = true;
-    talk.shell.served();
-    talk.catchUp(hasAskedForChats);
+    if (!this.session.greetedCluster) return host.leave();
+    if (this.session.cluster && this.session.cluster !== this.session.greetedCluster) return this.startOver();
+    host.keep.set('cluster', (this.session.cluster = this.session.greetedCluster));
+    this.session.isLoggedIn = this.session.hasQuorum = true;
+    host.onAccepted(hasAskedForChats);
   }
 
   /** The cluster was restored, and uses ids again. All that is known of its chats goes, and the login begins anew. */
   startOver() {
-    const { talk, account } = this;
-    const { keep, greetedCluster } = talk;
+    const { host, account } = this;
+    const { keep } = host;
+    const { greetedCluster } = this.session;
     const ticket = keep.get('ticket');
     // Another tab may have done this already.
     if (keep.get('cluster') !== greetedCluster) deleteChats(keep);
     keep.set('ticket', ticket);
     keep.set('cluster', greetedCluster);
     this.out('The server was restored from a backup.');
-    talk.cluster = greetedCluster;
-    talk.login.account = account && { ...account, isNew: false };
-    talk.login.speakFor(`${account?.name}`);
+    this.account = account && { ...account, isNew: false };
+    this.speakFor(`${account?.name}`);
   }
 
   /** One that logged in with a ticket is given the same again. */
   fetchTicket() {
-    this.talk.ask(['ticket'], ({ fields }) => {
+    this.session.ask(['ticket'], ({ fields }) => {
       if (!this.account || !fields?.[2]) return;
       this.account.secret = fields[2];
-      this.talk.keep.set('ticket', fields[2]);
-      markPasswordChange(this.talk.keep, false);
-      this.talk.ask(['device', 'suggest', labelFor(globalThis.navigator?.userAgent)]);
-      // A subscription belongs to the ticket.
-      this.talk.push.sync();
+      this.host.keep.set('ticket', fields[2]);
+      markPasswordChange(this.host.keep, false);
+      this.session.ask(['device', 'suggest', labelFor(globalThis.navigator?.userAgent)]);
+      this.host.onTicket();
     });
   }
 
   /** Handles `note|LOGGED_OUT`. @param {string} reason */
   onLoggedOut(reason) {
     if (this.renew()) return;
-    const { keep, tab } = this.talk;
+    const { keep, tab } = this.host;
     const code = codeOf(reason);
     /** @type {Texts} */
     const reasons = {
@@ -166,7 +193,7 @@ export class Login {
    * @param {string} why @param {boolean} [mayReturn] whether the ticket may work again
    */
   lose(why, mayReturn = false) {
-    const { keep } = this.talk;
+    const { keep } = this.host;
     const { name, secret, isKnown } = this.account ?? {};
     if (name && keep.get('name') === name && (isKnown || keep.get('ticket') === secret)) recordLoss(keep, why, mayReturn);
     this.out(why);
@@ -176,8 +203,8 @@ export class Login {
   renew() {
     if (!this.account) return false;
     const { name, secret, isKnown } = this.account;
-    const ticket = this.talk.keep.get('ticket');
-    if (!ticket || ticket === secret || this.talk.keep.get('name') !== name || !(isKnown || isTicket(secret))) return false;
+    const ticket = this.host.keep.get('ticket');
+    if (!ticket || ticket === secret || this.host.keep.get('name') !== name || !(isKnown || isTicket(secret))) return false;
     this.account.secret = ticket;
     this.enter();
     return true;
@@ -188,41 +215,42 @@ export class Login {
    * @param {string} why
    */
   out(why) {
-    deleteChats(this.talk.tab);
-    this.talk.forget();
-    this.talk.shell.ended(why);
+    deleteChats(this.host.tab);
+    this.account = null;
+    this.host.reset();
+    this.host.onEnded(why);
   }
 
   /** Removes all that the browser has stored for all tabs. They then leave, too. */
   signOut() {
-    endLoss(this.talk.keep, '');
-    clear(this.talk.keep);
+    endLoss(this.host.keep, '');
+    clear(this.host.keep);
     this.leave();
   }
 
   /** Signed out, here or in another tab. What is stored for all tabs may belong to another account by now. */
   leave() {
-    const { talk } = this;
+    const { host } = this;
     // At once, while the connection is still there.
-    if (talk.isIn) talk.ask(['ticket', 'end']);
+    if (this.session.isLoggedIn) this.session.ask(['ticket', 'end']);
     const { name = '', secret = '' } = this.account ?? {};
-    if (isTicket(secret)) addEndings(talk.keep, [[name, sha256(secret)]]);
-    talk.tab.clear();
+    if (isTicket(secret)) addEndings(host.keep, [[name, sha256(secret)]]);
+    host.tab.clear();
     // This tab may have heard of the revocation first.
-    if (!talk.keep.get('name')) talk.keep.set(LOSS);
+    if (!host.keep.get('name')) host.keep.set(LOSS);
     // It may also have stored an action before it heard of the sign-out.
-    if (!talk.keep.get('name')) deleteUnsent(talk.keep);
+    if (!host.keep.get('name')) deleteUnsent(host.keep);
     this.out('');
   }
 
   /** Revokes the tickets of logins that ended while no replica answered. */
   endTickets() {
-    const { talk } = this;
-    const [next] = endings(talk.keep);
-    if (!next) return this.account || talk.shell.leave();
+    const { host } = this;
+    const [next] = endings(host.keep);
+    if (!next) return this.account || host.leave();
     const [name, hash] = next;
-    talk.ask(['ticket', 'end', name, hash], () => {
-      ended(talk.keep, next);
+    this.session.ask(['ticket', 'end', name, hash], () => {
+      ended(host.keep, next);
       this.endTickets();
     }, { isEntry: true });
   }
@@ -233,27 +261,27 @@ export class Login {
    * @param {string} old @param {string} fresh @param {(problem: string) => void} done
    */
   setPassword(old, fresh, done) {
-    const { talk } = this;
+    const { host } = this;
     const login = this.account;
-    talk.isIn = false;
+    this.session.isLoggedIn = false;
     const lost = () => {
-      markPasswordChange(talk.keep, false);
+      markPasswordChange(host.keep, false);
       done('The connection was lost. Try the new password, or change it again.');
     };
-    talk.ask(['login', talk.me, old], ({ code }) => {
+    this.session.ask(['login', this.me, old], ({ code }) => {
       if (code) {
         this.enter();
         return done(code === 'WRONG_PASSWORD' ? 'The old password is wrong.' : sentence(code));
       }
-      markPasswordChange(talk.keep, true);
-      talk.ask(['passwd', fresh], (reply) => {
-        if (reply.code) markPasswordChange(talk.keep, false);
+      markPasswordChange(host.keep, true);
+      this.session.ask(['passwd', fresh], (reply) => {
+        if (reply.code) markPasswordChange(host.keep, false);
         if (login && !reply.code) login.secret = fresh;
-        talk.isIn = true;
+        this.session.isLoggedIn = true;
         if (!reply.code) this.fetchTicket();
         // Only a login with its ticket ends when this device is signed out.
         else this.enter();
-        talk.outbox.pump();
+        host.getStore()?.outbox.pump();
         done(reply.code ? sentence(reply.code) : '');
       }, { isEntry: true, lost });
     }, { isEntry: true, lost });

@@ -4,6 +4,8 @@
 import { addEndings } from './ending.js';
 import { sha256 } from './sha256.js';
 
+/** @import { Keep } from '../../store/keep.js' */
+
 /**
  * Tells all tabs that the login is lost, until the next sign-in. It has the `ticket` as long as that may work again, as it does after a
  * suspension. Nothing is shown for that ticket until a replica has accepted it.
@@ -59,3 +61,6 @@ export function endLoss(keep, secret) {
 
 /** @param {Keep} keep @param {boolean} isChanging */
 export const markPasswordChange = (keep, isChanging) => keep.set(PASSWORD_CHANGE, isChanging ? Date.now() : undefined);
+
+/** The first admin, for whom the checklist opens by itself, is stored under this key. */
+export const CHECKLIST_OWNER = 'checklistOf';

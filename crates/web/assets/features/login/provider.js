@@ -1,12 +1,15 @@
 // @ts-check
 // Leaves this page for the provider of the company login, and notices the return.
 
-import { fetchHeaders } from '../../connection/addresses.js';
 import { webAddressesIn } from '../../connection/wire.js';
 import { startWorker } from '../notifications/browser-push.js';
 import { askCompany, authorizationUrl, hasIgnoredPrompt, readCallback, unexpired } from './company-flow.js';
 import { readLoss } from './lost-login.js';
 import { hasSeenSignOut } from './shared-browser.js';
+import { createKey } from '../../connection/keys.js';
+
+/** @import { Site } from '../../connection/site.js' */
+/** @import { Keep } from '../../store/keep.js' */
 
 /** All tabs share the attempts, because a provider may continue in a new one. Unlike other keys, this one belongs to no account. */
 const STORED_ATTEMPTS = 'plainsong-company';
@@ -26,43 +29,33 @@ function updateAttempts(change) {
   }
 }
 
-/** @param {Talk} talk */
-export const providerName = (talk) => talk.shell.provider || 'your company';
+/** @param {Site} site */
+export const providerName = (site) => site.provider || 'your company';
 
-/** Asks how people get into this cluster. @param {Talk} talk */
-export async function learnWaysIn({ shell }) {
-  let headers = await fetchHeaders();
-  // The stored page remembers what a host that is down has last said.
-  if (!headers.has('plainsong-files')) headers = (await globalThis.caches?.match('./').catch(() => undefined))?.headers ?? headers;
-  shell.isSignUpClosed = headers.get('plainsong-signup') === 'closed';
-  shell.provider = decodeURIComponent(headers.get('plainsong-login') ?? '') || shell.provider;
-  shell.changed();
-}
-
-/** Goes to the provider, or resolves with the reason why not. @param {Talk} talk @param {import('./company-flow.js').Purpose} purpose */
-export async function goToProvider({ shell, keep }, purpose, wantsAnother = false) {
+/** Goes to the provider, or resolves with the reason why not. @param {{ site: Site, keep: Keep }} needs @param {import('./company-flow.js').Purpose} purpose */
+export async function goToProvider({ site, keep }, purpose, wantsAnother = false) {
   const uri = `${location.origin}/`;
   const { fields, problem } = await askCompany(async () => {
-    const [status, start] = await shell.exchange([['status'], ['company', 'start', uri]]);
-    if (!status.code) shell.learned(webAddressesIn(status.data));
+    const [status, start] = await site.exchange([['status'], ['company', 'start', uri]]);
+    if (!status.code) site.learnDoors(webAddressesIn(status.data));
     return start;
   });
   if (!fields) return problem;
   // With the other addresses and a copy of the page, the return also works if this host dies meanwhile.
   await Promise.race([startWorker().catch(() => {}), new Promise((resolve) => setTimeout(resolve, WORKER_WAIT))]);
-  const random = () => shell.key() + shell.key() + shell.key();
+  const random = () => createKey() + createKey() + createKey();
   // A confirmation is accepted only for the account that is signed in.
   const mustAsk = purpose.kind !== 'confirm' && (hasSeenSignOut() || Boolean(readLoss(keep)));
   /** @type {Attempt} */
-  const attempt = { purpose, state: random(), verifier: random(), uri, hash: location.hash, provider: shell.provider, began: Date.now() };
+  const attempt = { purpose, state: random(), verifier: random(), uri, hash: location.hash, provider: site.provider, began: Date.now() };
   if (mustAsk) attempt.historyLength = history.length;
   if (!updateAttempts((stored) => [...stored, attempt])) return 'Allow this site to store data, and try again.';
   location.assign(authorizationUrl(fields[3], attempt, wantsAnother || mustAsk));
   return '';
 }
 
-/** Takes the provider's answer out of the address, once. Call this before anything else reads the address. @param {Talk} talk */
-export function takeCallback({ shell }) {
+/** Takes the provider's answer out of the address, once. Call this before anything else reads the address. @param {Site} site */
+export function takeCallback(site) {
   const state = new URLSearchParams(location.search).get('state');
   /** @type {Attempt | undefined} */
   let attempt;
@@ -72,6 +65,6 @@ export function takeCallback({ shell }) {
   });
   const callback = readCallback(location.search, attempt);
   if (callback) history.replaceState(null, '', location.pathname + (attempt?.hash ?? ''));
-  shell.provider = attempt?.provider;
+  site.provider = attempt?.provider;
   return callback && { ...callback, isUnasked: hasIgnoredPrompt(attempt, history.length) };
 }

@@ -2,9 +2,13 @@
 // The use of an invitation, a welcome link, a reset link or the link for the first admin. Pure.
 
 import { asName, inside, sentence } from '../../connection/wire.js';
-import { explain, submit } from '../../store/people/requests.js';
+import { explain, submit } from '../../store/requests.js';
 import { explainRefusal } from '../../store/rooms.js';
 import { checkNewPassword } from './new-password.js';
+
+/** @import { Exchange } from '../../connection/exchange.js' */
+/** @import { Reply, Texts } from '../../connection/wire.js' */
+/** @import { Store } from '../../store/store.js' */
 
 const PREFIX = '#link=';
 const TOKEN = /^link-[\da-f]{32}$/;
@@ -37,7 +41,7 @@ export class Redemption {
   /** Whether an earlier `redeem` may have taken effect. */
   isUnsure = false;
 
-  /** @param {Shell['exchange']} exchange @param {string} token */
+  /** @param {Exchange} exchange @param {string} token */
   constructor(exchange, token) {
     this.exchange = exchange;
     // A mail program may take the full stop after a link for a part of it.
@@ -84,11 +88,11 @@ export class Redemption {
     return { problem: UNSURE };
   }
 
-  /** Joins the rooms of an invitation with the account that is signed in. Resolves with the reason if that has failed. @param {Talk} talk */
-  async accept(talk) {
-    const { code, problem } = await submit(talk, ['link', this.token, 'accept']);
+  /** Joins the rooms of an invitation with the account that is signed in. Resolves with the reason if that has failed. @param {Pick<Store, 'chats' | 'session'>} store */
+  async accept({ chats, session }) {
+    const { code, problem } = await submit(session, ['link', this.token, 'accept']);
     if (code === 'FORBIDDEN') await this.describe();
-    if (!code) await new Promise((resolve) => talk.chats.list(() => resolve('')));
+    if (!code) await new Promise((resolve) => chats.list(() => resolve('')));
     return this.problem || problem;
   }
 

@@ -4,12 +4,14 @@
 import { $, put } from '../../widgets/dom.js';
 import { LOSS, SIGNED_OUT, SIGNED_OUT_SUSPENDED, deleteUnsent, readLoss } from './lost-login.js';
 
+/** @import { Needs } from './index.js' */
+
 const CHECK_EVERY = 10_000;
 
-/** Returns the function that follows a change. @param {Talk} talk @param {Connection} connection */
-export function setUpResumption(talk, connection) {
-  const { keep, tab } = talk;
-  const currentLoss = () => (talk.login.account ? undefined : readLoss(keep));
+/** Returns the function that follows a change. @param {Needs} needs */
+export function setUpResumption(needs) {
+  const { keep, tab } = needs;
+  const currentLoss = () => (needs.login.account ? undefined : readLoss(keep));
   /** The reason that was shown last. The answer to a later attempt to sign in replaces it. */
   let shown = '';
   let isChecking = false;
@@ -20,19 +22,19 @@ export function setUpResumption(talk, connection) {
     const [name, loss] = [keep.get('name'), currentLoss()];
     if (isChecking || !loss?.ticket) return;
     isChecking = true;
-    const [{ code, isForNow }] = await talk.shell.exchange([['login', name, loss.ticket]]);
+    const [{ code, isForNow }] = await needs.site.exchange([['login', name, loss.ticket]]);
     isChecking = false;
     if (isForNow || currentLoss()?.ticket !== loss.ticket) return;
-    if (!code) return connection.signIn('login', name, loss.ticket);
+    if (!code) return needs.signIn('login', name, loss.ticket);
     if (code === 'FORBIDDEN') keep.set(LOSS, { ...loss, why: SIGNED_OUT_SUSPENDED });
     else keep.set(LOSS, { why: loss.why === SIGNED_OUT_SUSPENDED ? SIGNED_OUT : loss.why });
     // Another account may have this name one day.
     if (code === 'NO_SUCH_USER') [keep, tab].forEach(deleteUnsent);
-    talk.shell.changed();
+    needs.changed();
   }
 
   addEventListener('focus', check);
-  return function draw() {
+  return function follow() {
     const loss = currentLoss();
     // On a shared computer, the ticket must be removable.
     if ($('sign').classList.toggle('suspended', loss?.why === SIGNED_OUT_SUSPENDED)) $('stop').hidden = false;

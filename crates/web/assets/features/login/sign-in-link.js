@@ -6,21 +6,23 @@
 
 import { addressOf } from '../../connection/wire.js';
 
+/** @import { Needs } from './index.js' */
+
 const LINK = /^#login=([\w-]+):([\w-]+):(ticket-[\da-f]{32})$/;
 const LOOPBACK_HOSTS = ['127.0.0.1', 'localhost', '[::1]'];
 
 /**
  * Follows a link in the page's address, now and when the address changes. Call this before anything else reads the address.
- * @param {Talk} talk @param {Connection} connection
+ * @param {Needs} needs
  */
-export function followSignInLinks(talk, connection) {
+export function followSignInLinks(needs) {
   function takeLink() {
     const [, room, name, ticket] = location.hash.match(LINK) ?? [];
     if (!ticket) return;
     // The ticket must not stay in the address bar.
     history.replaceState(null, '', addressOf(`#${room}`));
-    const hasLogin = talk.login.account || talk.keep.get('ticket');
-    if (!hasLogin && LOOPBACK_HOSTS.includes(location.hostname)) connection.signIn('login', name, ticket);
+    const hasLogin = needs.login.account || needs.keep.get('ticket');
+    if (!hasLogin && LOOPBACK_HOSTS.includes(location.hostname)) needs.signIn('login', name, ticket);
   }
 
   addEventListener('popstate', takeLink);

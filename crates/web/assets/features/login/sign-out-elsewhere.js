@@ -10,12 +10,15 @@ import { readLoss } from './lost-login.js';
 import { MARK_HASH, markSignOut } from './shared-browser.js';
 import { fetchSites, isAnswering, sharesStorage } from '../../connection/addresses.js';
 
+/** @import { Link } from '../../connection/link.js' */
+/** @import { Needs } from './index.js' */
+
 /** An address answers within this, or not at all. */
 const PATIENCE = 10_000;
 
-/** @param {Talk} talk @param {Link} link @param {() => void} changed */
-export function setUpAway(talk, link, changed) {
-  const { keep } = talk;
+/** @param {Needs} needs @param {Link} link @param {() => void} changed */
+export function setUpAway(needs, link, changed) {
+  const { keep } = needs;
   /** The other addresses, and whether a frame reaches their storage. @type {Map<string, boolean>} */
   const sites = new Map();
   /** Those that have not answered. @type {Set<string>} */
@@ -26,7 +29,7 @@ export function setUpAway(talk, link, changed) {
   let visitor = null;
   let timer = 0;
   let wasLost = false;
-  const outPage = () => (talk.shell.provider ? `out.html${MARK_HASH}` : 'out.html');
+  const outPage = () => (needs.site.provider ? `out.html${MARK_HASH}` : 'out.html');
 
   function know() {
     sites.clear();
@@ -38,7 +41,7 @@ export function setUpAway(talk, link, changed) {
   async function learn() {
     know();
     const found = await fetchSites();
-    if (!found.length || !talk.me || keep.get('name') !== talk.me) return;
+    if (!found.length || !needs.login.me || keep.get('name') !== needs.login.me) return;
     keep.set('sites', found);
     know();
   }
@@ -72,7 +75,7 @@ export function setUpAway(talk, link, changed) {
   }
 
   function signOut() {
-    if (talk.shell.provider) markSignOut();
+    if (needs.site.provider) markSignOut();
     // The content security policy lets the page ask only replicas, and not the sites of `web.origins`.
     visit(
       far(),
@@ -110,13 +113,13 @@ export function setUpAway(talk, link, changed) {
   });
 
   function draw() {
-    const isLost = !talk.login.account && Boolean(readLoss(keep));
+    const isLost = !needs.login.account && Boolean(readLoss(keep));
     if (isLost && !wasLost) openFrames('out.html#check');
     wasLost = isLost;
     const hosts = tour.length ? [] : [...failed].map((site) => new URL(site).host);
     $('away').hidden = !hosts.length;
     put($('away'), hosts.length ? `You may still be signed in at ${hosts.join(', ')}. Sign out there (opens a window)` : '');
-    if (!talk.login.account && !isLost) return;
+    if (!needs.login.account && !isLost) return;
     for (const id of ['out', 'stop']) put($(id), far().length ? 'Sign out (opens a window for the other addresses)' : 'Sign out');
   }
 

@@ -6,35 +6,37 @@ import { leaveDrafts } from '../../store/drafts.js';
 import { saved } from '../../store/recent-messages.js';
 import { readLoss } from './lost-login.js';
 
-/** Signs in with the stored ticket, now and whenever another tab gets a new one. @param {Talk} talk @param {Connection} connection @param {() => void} changed */
-export function followStoredLogin(talk, connection, changed) {
-  const { keep, tab } = talk;
+/** @import { Needs } from './index.js' */
+
+/** Signs in with the stored ticket, now and whenever another tab gets a new one. @param {Needs} needs  */
+export function followStoredLogin(needs) {
+  const { changed, keep, tab } = needs;
 
   function resume() {
-    if (keep.get('ticket')) connection.signIn('login', keep.get('name'), keep.get('ticket'));
+    if (keep.get('ticket')) needs.signIn('login', keep.get('name'), keep.get('ticket'));
   }
 
   /** Another tab or address may have found out that the login is lost, while this tab has no connection. */
   function followLoss() {
     const loss = readLoss(keep);
-    if (loss && talk.me) talk.login.lose(loss.why);
+    if (loss && needs.login.me) needs.login.lose(loss.why);
   }
 
   addEventListener('storage', ({ key, newValue }) => {
     const of = tab.get('of');
-    if (!newValue && [null, 'plainsong.name'].includes(key) && of) talk.login.leave();
+    if (!newValue && [null, 'plainsong.name'].includes(key) && of) needs.login.leave();
     followLoss();
     // This login has ended, and another tab has set the new password or signed in again.
-    if (newValue && key === 'plainsong.ticket' && !talk.login.account && of && of === keep.get('name')) resume();
+    if (newValue && key === 'plainsong.ticket' && !needs.login.account && of && of === keep.get('name')) resume();
     changed();
   });
   // The browser may keep a page that is left, and show it to the next person who goes back.
   addEventListener('pagehide', () => {
-    if (talk.me) leaveDrafts(keep, tab, talk.me);
+    if (needs.login.me) leaveDrafts(keep, tab, needs.login.me);
     document.body.hidden = true;
   });
   addEventListener('pageshow', () => {
-    if (talk.me && keep.get('name') !== talk.me) talk.login.leave();
+    if (needs.login.me && keep.get('name') !== needs.login.me) needs.login.leave();
     followLoss();
     document.body.hidden = false;
   });
@@ -46,7 +48,7 @@ export function followStoredLogin(talk, connection, changed) {
   if (history.state && (history.state.of !== keep.get('name') || readLoss(keep))) history.replaceState(null, '', location.pathname);
   resume();
   // The stored copy is shown while the login is on its way. An address that names no chat leads to the one that was open last.
-  talk.login.readStored();
+  needs.login.readStored();
   const last = Object.keys(saved(keep)).at(-1);
-  if (talk.me && last && !location.href.includes('#') && !tab.get('open')) history.replaceState(null, '', addressOf(last));
+  if (needs.login.me && last && !location.href.includes('#') && !tab.get('open')) history.replaceState(null, '', addressOf(last));
 }

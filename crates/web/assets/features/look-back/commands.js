@@ -2,8 +2,11 @@
 // The slash commands of the look back.
 
 import { splitRoom } from '../oncall/commands.js';
-import { secondsIn } from '../oncall/typed.js';
+import { secondsIn } from '../../store/typed-times.js';
 import { openTimeline } from './timeline.js';
+
+/** @import { Command } from '../feature.js' */
+/** @import { Needs } from './index.js' */
 
 const DAY_SECONDS = 86_400;
 const DAYS_MAX = 366;
@@ -15,21 +18,21 @@ function parsePeriod(typed) {
   return { days: (Date.parse(last) - Date.parse(first)) / 1000 / DAY_SECONDS + 1, lastDay: Date.parse(`${last}T12:00`) };
 }
 
-/** `/review [#room] [duration | day [day]]` @type {Command} */
-export async function review(talk, acts, typed) {
-  const { room, rest, problem } = splitRoom(talk, typed);
+/** `/review [#room] [duration | day [day]]` @type {Command<Needs>} */
+export async function review(needs, typed) {
+  const { room, rest, problem } = splitRoom(needs, typed);
   const period = parsePeriod(rest);
   if (problem) return problem;
   if (!(period.days >= 1 && period.days <= DAYS_MAX))
     return 'Type a period of at most a year, such as /review 30d or /review #ops 2027-01-04 2027-01-10.';
-  acts.showOnCallView('Look back', { room: room || talk.open, ...period });
+  needs.oncall.showView('Look back', { room: room || needs.chats.open, ...period });
   return '';
 }
 
-/** `/timeline id` @type {Command} */
-export async function timeline(talk, acts, typed) {
+/** `/timeline id` @type {Command<Needs>} */
+export async function timeline(needs, typed) {
   const id = Number(typed.match(/^#?(\d{1,15})$/)?.[1]);
   if (!id) return 'Type the id of an incident, such as /timeline 52.';
-  openTimeline(talk, acts, id);
+  openTimeline(needs, id);
   return '';
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // Prints each person's duties as CSV that a spreadsheet opens without running any of it. Pure.
 
-/** @typedef {import('./reads.js').Service} Service */
+/** @typedef {import('../oncall/past-incidents.js').Service} Service */
 
 /** What begins a formula: at the start of a cell, or where a spreadsheet with another separator would start one. */
 const FORMULA = /(^|[;,\t])(?=[\s"]*[=+\-@＝＋－＠])/g;

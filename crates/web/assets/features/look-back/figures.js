@@ -1,7 +1,9 @@
 // @ts-check
 // The periods of a look back, and the figures about their incidents. Days are those of the device's time zone. Pure.
 
-/** @typedef {import('./reads.js').Summary} Summary */
+import { countEach } from '../oncall/past-incidents.js';
+
+/** @typedef {import('../oncall/past-incidents.js').Summary} Summary */
 
 const FREQUENT_ALERTS_MAX = 5;
 
@@ -15,14 +17,6 @@ function startOfDay(time, later = 0) {
 export function periodOf(now, length, back = 0) {
   const days = Array.from({ length }, (_, at) => startOfDay(now, at + 1 - length * (back + 1)));
   return { days, from: days[0], until: startOfDay(now, 1 - length * back) };
-}
-
-/** @template T @param {T[]} values */
-export function countEach(values) {
-  /** @type {Map<T, number>} */
-  const counts = new Map();
-  for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
-  return counts;
 }
 
 /** @param {Summary[]} incidents @param {number[]} days */

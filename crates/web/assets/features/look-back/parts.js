@@ -2,9 +2,9 @@
 // The elements that the list of a look back shares with a timeline.
 
 import { button, el } from '../../widgets/dom.js';
-import { ReadError } from './reads.js';
+import { ReadError } from '../oncall/past-incidents.js';
 
-/** Returns the label of an incident's severity, if it has one. @param {import('./reads.js').Summary} incident */
+/** Returns the label of an incident's severity, if it has one. @param {import('../oncall/past-incidents.js').Summary} incident */
 export const severityLabel = ({ severity, rank }) => (severity ? el('bdi', { className: `past-severity rank-${rank}` }, severity) : '');
 
 /** Explains a failed read, and offers to repeat it. @param {unknown} error @param {() => void} retry */

@@ -1,13 +1,14 @@
 // @ts-check
 // The table of each person's hours on call and pages.
 
-import { save } from '../attachments/files.js';
-import { deviceZone } from '../oncall/typed.js';
-import { named, toLocalInput } from '../oncall/wording.js';
+import { deviceZone } from '../../store/typed-times.js';
+import { named } from '../oncall/wording.js';
 import { button, el, said } from '../../widgets/dom.js';
 import { toCsv, toHours } from './csv.js';
+import { toLocalInput } from '../../store/dates.js';
+import { save } from '../../widgets/download.js';
 
-/** @param {import('./reads.js').Service[]} services @param {{ from: number, until: number }} period */
+/** @param {import('../oncall/past-incidents.js').Service[]} services @param {{ from: number, until: number }} period */
 export function serviceTable(services, { from, until }) {
   const days = [from, until - 1].map((time) => toLocalInput(time).slice(0, 10));
   const download = () => save(`on-call-${days.join('-to-')}.csv`, new Blob([toCsv(services, days, deviceZone())], { type: 'text/csv' }));

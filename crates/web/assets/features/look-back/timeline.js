@@ -7,15 +7,17 @@ import { BREAK } from '../../connection/wire.js';
 import { button, el, folded, said } from '../../widgets/dom.js';
 import { icon } from '../../widgets/icons.js';
 import { readFailure, severityLabel } from './parts.js';
-import { readTimeline } from './reads.js';
+import { readTimeline } from '../oncall/past-incidents.js';
 import { describeAnswers, describeEntry, describeGaps, formatDay, toMarkdown } from './wording.js';
 
-/** @typedef {import('./reads.js').Timeline} Timeline */
+/** @import { Needs } from './index.js' */
+
+/** @typedef {import('../oncall/past-incidents.js').Timeline} Timeline */
 
 /** @param {string} text */
 const quote = (text) => said('p', 'past-text', text.replaceAll(BREAK, '\n'));
 
-/** @param {import('./reads.js').Entry} entry @param {number} start the time of the trigger */
+/** @param {import('../oncall/past-incidents.js').Entry} entry @param {number} start the time of the trigger */
 function entryRow(entry, start) {
   const date = new Date(entry.time);
   const day = date.toDateString() === new Date(start).toDateString() ? '' : `${formatDay(entry.time)} `;
@@ -40,15 +42,15 @@ async function copy(value, result) {
   field.select();
 }
 
-/** @param {Talk} talk @param {Timeline} timeline @param {() => void} discuss */
-function timelineParts(talk, timeline, discuss) {
+/** @param {Needs} needs @param {Timeline} timeline @param {() => void} discuss */
+function timelineParts(needs, timeline, discuss) {
   const { incident, entries } = timeline;
   const result = el('div', { className: 'hint', role: 'status' });
   const copyButton = button('Copy as Markdown', { className: 'main', onclick: () => copy(toMarkdown(timeline), result) });
   const day = formatDay(incident.time, { weekday: 'long', year: 'numeric' });
   return [
     el('p', { className: 'hint' }, severityLabel(incident), el('bdi', {}, incident.room), ` · ${day}`),
-    el('h3', {}, ...makeTitles(talk, [incident])),
+    el('h3', {}, ...makeTitles(needs.session, [incident])),
     folded('Original message', () => [quote(incident.text)]),
     el('ul', {}, ...describeAnswers(incident).map((answer) => el('li', {}, answer))),
     el('div', {}, el('div', { className: 'buttons' }, copyButton, button('Reply in thread', { onclick: discuss })), result),
@@ -57,8 +59,8 @@ function timelineParts(talk, timeline, discuss) {
   ];
 }
 
-/** Opens the dialog, which removes itself when it is closed. @param {Talk} talk @param {Acts} acts @param {number} id */
-export function openTimeline(talk, acts, id) {
+/** Opens the dialog, which removes itself when it is closed. @param {Needs} needs @param {number} id */
+export function openTimeline(needs, id) {
   const title = `Incident ${id}`;
   const content = el('div');
   const dialog = el('dialog', { className: 'wide past-timeline', ariaLabel: title });
@@ -69,12 +71,12 @@ export function openTimeline(talk, acts, id) {
   async function load() {
     content.replaceChildren(el('p', { className: 'hint' }, 'Loading…'));
     try {
-      const timeline = await readTimeline(talk, id);
-      await talk.people.learnNames(timeline.entries.map(({ name }) => name));
+      const timeline = await readTimeline(needs.session, id);
+      await needs.people.learnNames(timeline.entries.map(({ name }) => name));
       content.replaceChildren(
-        ...timelineParts(talk, timeline, () => {
+        ...timelineParts(needs, timeline, () => {
           dialog.close();
-          acts.showThread(timeline.incident.room, id);
+          needs.showThread(timeline.incident.room, id);
         }),
       );
     } catch (error) {

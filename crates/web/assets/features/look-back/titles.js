@@ -2,14 +2,16 @@
 // Gives past incidents the titles of their cards.
 
 import { parseCards } from '../oncall/cards.js';
-import { query } from '../oncall/requests.js';
 import { titleOf } from '../oncall/titles.js';
 import { el, put } from '../../widgets/dom.js';
+import { query } from '../../store/requests.js';
 
-/** Returns a title for each of up to 100 incidents. It is made of the text until the card has come. @param {Talk} talk @param {import('./reads.js').Summary[]} incidents */
-export function makeTitles(talk, incidents) {
+/** @import { Session } from '../../connection/session.js' */
+
+/** Returns a title for each of up to 100 incidents. It is made of the text until the card has come. @param {Session} session @param {import('../oncall/past-incidents.js').Summary[]} incidents */
+export function makeTitles(session, incidents) {
   const titles = incidents.map((incident) => el('bdi', {}, titleOf(incident)));
-  query(talk, ['incidents', incidents.map(({ id }) => id).join(), 'cards']).then(({ data }) => {
+  query(session, ['incidents', incidents.map(({ id }) => id).join(), 'cards']).then(({ data }) => {
     const cards = parseCards(data);
     incidents.forEach(({ id, text }, at) => put(titles[at], titleOf({ text, ...cards.get(id) })));
   });

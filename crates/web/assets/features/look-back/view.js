@@ -4,17 +4,20 @@
 import { urgencyOf } from '../oncall/urgency.js';
 import { makeTitles } from './titles.js';
 import { summarise } from '../oncall/wording.js';
-import { clock } from '../../store/log.js';
 import { button, counting, el, said } from '../../widgets/dom.js';
 import { countPerDay, frequentAlerts, medianTimeUntil, periodOf } from './figures.js';
 import { readFailure, severityLabel } from './parts.js';
 import { plot } from './plot.js';
-import { readResolved, readServices } from './reads.js';
+import { readResolved, readServices } from '../oncall/past-incidents.js';
 import { serviceTable } from './services.js';
 import { openTimeline } from './timeline.js';
 import { describeAnswers, formatDay, formatWait } from './wording.js';
+import { clock } from '../../store/dates.js';
 
-/** @typedef {import('./reads.js').Summary} Summary */
+/** @import { Needs } from './index.js' */
+/** @import { OnCallOptions } from '../oncall/types.js' */
+
+/** @typedef {import('../oncall/past-incidents.js').Summary} Summary */
 
 const PERIOD_DAYS = [7, 30, 90];
 /** The list grows by this many rows at a time. */
@@ -54,8 +57,8 @@ function incidentRow(incident, title, open) {
   return el('li', {}, row);
 }
 
-/** @param {Talk} talk @param {Summary[]} incidents @param {(id: number) => void} open */
-function incidentList(talk, incidents, open) {
+/** @param {Needs} needs @param {Summary[]} incidents @param {(id: number) => void} open */
+function incidentList(needs, incidents, open) {
   const rows = el('ul', { className: 'past-list', ariaLabel: 'Resolved incidents' });
   const order = el(
     'select',
@@ -67,7 +70,7 @@ function incidentList(talk, incidents, open) {
   function addRows() {
     const sorted = order.value === 'severity' ? [...incidents].sort((a, b) => urgencyOf(b.rank) - urgencyOf(a.rank)) : incidents;
     const next = sorted.slice(rows.children.length, rows.children.length + ROWS_STEP);
-    const added = makeTitles(talk, next).map((title, at) => incidentRow(next[at], title, open));
+    const added = makeTitles(needs.session, next).map((title, at) => incidentRow(next[at], title, open));
     rows.append(...added);
     more.hidden = rows.children.length === incidents.length;
     return added;
@@ -81,8 +84,8 @@ function incidentList(talk, incidents, open) {
   return el('div', {}, el('div', { className: 'past-controls' }, el('h4', {}, 'Incidents'), order), rows, more);
 }
 
-/** The caller places `element`, and calls `show` whenever it comes into view. @param {Talk} talk @param {Acts} acts */
-export function setUpLookBack(talk, acts) {
+/** The caller places `element`, and calls `show` whenever it comes into view. @param {Needs} needs */
+export function setUpLookBack(needs) {
   /** @type {string[]} */
   let rooms = [];
   /** How many periods ago the shown one is. */
@@ -91,8 +94,6 @@ export function setUpLookBack(talk, acts) {
   let lastDay;
   /** Counts the loads. Only the last one is shown. */
   let loads = 0;
-  /** @type {HTMLDialogElement | undefined} */
-  let dialog;
 
   const room = el('select', { ariaLabel: 'Room', onchange: () => load(back) });
   const length = el(
@@ -112,7 +113,7 @@ export function setUpLookBack(talk, acts) {
 
   /** @param {number} id */
   function open(id) {
-    dialog = openTimeline(talk, acts, id);
+    openTimeline(needs, id);
   }
 
   /** @param {number} periodsBack */
@@ -125,17 +126,17 @@ export function setUpLookBack(talk, acts) {
     later.ariaDisabled = `${back === 0}`;
     content.replaceChildren(el('p', { className: 'hint' }, 'Loading…'));
     try {
-      const chosen = room.value ? [room.value] : await talk.schedule.filterPaging(rooms);
+      const chosen = room.value ? [room.value] : await needs.oncall.schedule.filterPaging(rooms);
       const [{ incidents, isCut }, services] = await Promise.all([
-        readResolved(talk, chosen, period, isWanted),
-        readServices(talk, chosen, period, isWanted),
+        readResolved(needs.session, chosen, period, isWanted),
+        readServices(needs.session, chosen, period, isWanted),
       ]);
       const answers = incidents.flatMap(({ acknowledged, resolved }) => [acknowledged, resolved]);
-      await talk.people.learnNames([...services, ...answers].map((one) => one?.name));
+      await needs.people.learnNames([...services, ...answers].map((one) => one?.name));
       if (!isWanted()) return;
       const table = services.length ? serviceTable(services, period) : '';
       if (incidents.length)
-        content.replaceChildren(figures(incidents), charts(incidents, period.days), table, incidentList(talk, incidents, open));
+        content.replaceChildren(figures(incidents), charts(incidents, period.days), table, incidentList(needs, incidents, open));
       else content.replaceChildren(el('p', { className: 'hint' }, 'No resolved incidents in this period.'), table);
       if (isCut)
         content.prepend(
@@ -162,15 +163,5 @@ export function setUpLookBack(talk, acts) {
     load(back);
   }
 
-  /** Removes all that belongs to the account. */
-  function clear() {
-    loads++;
-    back = 0;
-    rooms = [];
-    dialog?.close();
-    room.replaceChildren();
-    content.replaceChildren();
-  }
-
-  return { element, show, clear, openTimeline: open };
+  return { element, show };
 }

@@ -5,7 +5,7 @@ import { BREAK } from '../../connection/wire.js';
 import { formatDate } from '../../store/dates.js';
 import { describeStep, named } from '../oncall/wording.js';
 
-/** @typedef {import('./reads.js').Timeline} Timeline */
+/** @typedef {import('../oncall/past-incidents.js').Timeline} Timeline */
 
 /** Formats a duration with its two largest units, such as `4 min 10 s`. @param {number} millis */
 export function formatWait(millis) {
@@ -24,7 +24,7 @@ export function formatWait(millis) {
 /** @param {number} time @param {Intl.DateTimeFormatOptions} [more] */
 export const formatDay = (time, more) => formatDate(time, { day: 'numeric', month: 'short', ...more });
 
-/** @param {import('./reads.js').Summary} incident */
+/** @param {import('../oncall/past-incidents.js').Summary} incident */
 export function describeAnswers({ time, acknowledged, resolved, held = 0 }) {
   const hold = held ? ` and a hold of ${formatWait(held)}` : '';
   return [
@@ -35,7 +35,7 @@ export function describeAnswers({ time, acknowledged, resolved, held = 0 }) {
   ];
 }
 
-/** @param {import('./reads.js').Entry} entry */
+/** @param {import('../oncall/past-incidents.js').Entry} entry */
 export function describeEntry({ time, what, name, outcome, reason = '', until, to }) {
   if (what === 'reply') return `${named(name)} replied`;
   if (until) return `${named(name)} snoozed it for ${formatWait(until - time)}`;

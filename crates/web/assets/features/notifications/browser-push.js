@@ -4,6 +4,8 @@
 /* global Ring */
 import './chat-notification.js';
 
+/** @import { Keep } from '../../store/keep.js' */
+
 /** Whether notifications are wanted, and the browser shows them. @param {Keep} keep */
 export const canNotify = (keep) => 'Notification' in window && Notification.permission === 'granted' && keep.get('notify', true);
 

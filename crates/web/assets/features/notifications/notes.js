@@ -4,10 +4,11 @@
 /* global Ring */
 import { clearWorker, findWorker, setBadge } from './browser-push.js';
 import './chat-notification.js';
-import { listGroups, titleOf } from '../oncall/titles.js';
-import { summarise } from '../oncall/wording.js';
 import { toPlainText } from '../../store/text/text.js';
 import { chatOf } from '../../connection/wire.js';
+
+/** @import { Line } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
 
 const LETTERS_MAX = 300;
 /** Another tab that shows the line says so within this time. Each tab adds a random part, so that one of several is the first. */
@@ -27,13 +28,11 @@ export class Notes {
   wait = TABS_WAIT + Math.random() * TURNS;
   /** The read marks and the badge at the last `tidy`. Unknown until the chats of this login are listed. @type {string | undefined} */
   tidied;
-  /** The version of the incidents at the last `closeHandledPages`. */
-  incidentsVersion = 0;
-  isClosingPages = false;
+  
 
-  /** `open(address)` follows a click. @param {Talk} talk @param {(address: string) => void} open */
-  constructor(talk, open) {
-    this.talk = talk;
+  /** `open(address)` follows a click. @param {Needs} needs @param {(address: string) => void} open */
+  constructor(needs, open) {
+    this.needs = needs;
     this.open = open;
     this.tabs.onmessage = ({ data }) => this.done.add(data);
   }
@@ -46,7 +45,7 @@ export class Notes {
   /** Shows a message, unless it is read by then. @param {Line} line */
   tell(line) {
     // The sender's display name is looked up during the wait.
-    this.talk.people.get(line.from);
+    this.needs.people.get(line.from);
     setTimeout(() => {
       if (this.done.has(line.id) || this.isOver(line)) return;
       this.tabs.postMessage(line.id);
@@ -54,13 +53,13 @@ export class Notes {
     }, this.wait);
   }
 
-  isOver = (/** @type {Line} */ line) => !this.talk.me || this.talk.chats.isRead(line) || this.talk.logs.erased.includes(line.id);
+  isOver = (/** @type {Line} */ line) => this.needs.signal.aborted || this.needs.chats.isRead(line) || this.needs.logs.erased.includes(line.id);
 
   /** @param {Line} line */
   async show(line) {
-    const chat = chatOf(line, this.talk.me);
+    const chat = chatOf(line, this.needs.me);
     const text = [...toPlainText(line)].slice(0, LETTERS_MAX).join('');
-    const news = { chat, id: line.id, from: this.talk.people.label(line.from), text, count: this.talk.alerts.counts().get(chat) ?? 1 };
+    const news = { chat, id: line.id, from: this.needs.people.label(line.from), text, count: this.needs.alerts.counts().get(chat) ?? 1 };
     const worker = await findWorker();
     if (this.isOver(line)) return;
     this.latest.set(chat, news);
@@ -80,39 +79,25 @@ export class Notes {
     }
   }
 
-  /** Shows on-call pages that no push brings, unless the person is looking at this tab. @param {Incident[]} incidents */
-  async showPage(incidents) {
-    const { push } = this.talk;
+  /** Shows on-call pages that no push brings, unless the person is looking at this tab. @param {News} news */
+  async showPage(news) {
+    const { push } = this.needs;
     if (push.isSubscribed || document.hasFocus()) return;
-    const [{ room, id, text }] = incidents;
-    const paged = incidents.filter((incident) => incident.room === room);
-    const ids = paged.map((incident) => incident.id);
-    const summary = { title: titleOf(paged[0]), body: [...listGroups(paged), `in ${room}`].join('\n') };
     push.shareLogin();
     const worker = await findWorker();
-    if (worker) await this.ring.showPage(worker, { chat: room, id, from: '', text: summarise(text), count: ids.length, ids, ...summary }).catch(() => {});
+    if (worker) await this.ring.showPage(worker, news).catch(() => {});
   }
 
-  /** Closes the on-call pages whose incidents are known to be acknowledged or resolved. */
-  async closeHandledPages() {
-    const { incidents } = this.talk;
-    if (this.isClosingPages || this.incidentsVersion === incidents.version || !(incidents.unresolved.size + incidents.resolved.size)) return;
-    this.incidentsVersion = incidents.version;
-    this.isClosingPages = true;
-    const isOver = (/** @type {News} */ { chat, id, count }) => {
-      const isHandled = (incidents.get(id)?.state ?? 'triggered') !== 'triggered';
-      return isHandled && (count < 2 || !incidents.open.some(({ room, state }) => room === chat && state === 'triggered'));
-    };
+  /** Closes the on-call pages that need no answer any more. @param {(news: News) => boolean} isOver */
+  async closePages(isOver) {
     const worker = await findWorker();
     if (worker) await this.ring.closePages(worker, isOver).catch(() => {});
-    this.isClosingPages = false;
-    if (this.talk.isIn) this.closeHandledPages();
   }
 
   /** Removes the text of erased messages from the notifications, without a sound. */
   replaceErased() {
     for (const [chat, news] of this.latest) {
-      if (!this.talk.logs.erased.includes(news.id)) continue;
+      if (!this.needs.logs.erased.includes(news.id)) continue;
       this.latest.delete(chat);
       for (const note of this.shown) if (Ring.idOf(note) === news.id) note.close();
       findWorker().then((worker) => worker && this.ring.show(worker, { ...news, count: news.count - 1, unsent: true })).catch(() => {});
@@ -121,10 +106,10 @@ export class Notes {
 
   /** Closes what is read and sets the badge, if either has changed. */
   tidy() {
-    const { activity, chats, alerts, isIn } = this.talk;
-    if (!isIn || !chats.isListed || !activity.isKnown) return;
+    const { activity, chats, alerts } = this.needs;
+    const { isLoggedIn } = this.needs.session;
+    if (!isLoggedIn || !chats.isListed || !activity.isKnown) return;
     this.replaceErased();
-    this.closeHandledPages();
     if (activity.isFetching) return;
     const { badge } = alerts;
     const marks = [...chats.all.values()].map(({ read, unread }) => (unread ? read : `${read}.`));
@@ -149,12 +134,10 @@ export class Notes {
     this.shown.forEach((note) => note.close());
   }
 
-  /** The login has ended. `isForGood`: by *Sign out*. */
-  closeAll(isForGood = false) {
+  /** The login has ended. */
+  closeAll() {
     this.close();
-    this.latest.clear();
-    this.tidied = undefined;
-    this.incidentsVersion = 0;
-    this.ring.inTurn(() => clearWorker(isForGood));
+    this.tabs.close();
+    this.ring.inTurn(() => clearWorker());
   }
 }

@@ -1,6 +1,18 @@
 // @ts-check
 // The subscription of this login to Web Push. It is repeated after each login: a new ticket or a restored backup has none. Pure.
 
+/** @import { Reply, Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+
+/**
+ * The browser's part of Web Push. `subscribe` takes the key of the cluster, and gives the fields of the request `push`.
+ * @typedef {object} Pusher
+ * @property {() => boolean} isWanted
+ * @property {(key: string) => Promise<string[]>} subscribe
+ * @property {() => unknown} unsubscribe
+ * @property {(login: WorkerLogin) => void} storeLogin
+ */
+
 /** A browser that does not reach its push service may never say so. */
 const PATIENCE = 10_000;
 /** What was refused for now is asked again after this time. */
@@ -26,6 +38,10 @@ export class Push {
   problem = '';
   /** Whether the cluster has accepted the subscription. */
   isSubscribed = false;
+  /** Whether the login has its ticket. */
+  hasTicket = false;
+  /** It is missing without a page. @type {Pusher | undefined} */
+  pusher;
   /** The cluster's public key, once it is known. */
   key = '';
   /** Whether a test notification is being sent, and how the last one went, as a sentence. */
@@ -36,15 +52,15 @@ export class Push {
   /** What `tick` does at a time. @type {{ at: number, act: () => void } | null} */
   timer = null;
 
-  /** @param {Talk} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Needs} needs */
+  constructor(needs) {
+    this.needs = needs;
   }
 
   /** The switch was clicked. @param {boolean} isOn */
   turn(isOn) {
-    this.talk.keep.set('notify', isOn);
-    this.talk.keep.set('push', true);
+    this.needs.keep.set('notify', isOn);
+    this.needs.keep.set('push', true);
     this.testResult = '';
     return this.sync();
   }
@@ -55,12 +71,12 @@ export class Push {
     const report = (/** @type {string} */ result, isTesting = false) => {
       this.testResult = result;
       this.isTesting = isTesting;
-      this.talk.shell.changed();
+      this.needs.changed();
     };
-    if (!this.talk.isIn) return report('There is no connection to the server. Try again.');
+    if (!this.needs.session.isLoggedIn) return report('There is no connection to the server. Try again.');
     report('Sending a test notification…', true);
     const lost = () => report('The connection was lost during the test. Try again.');
-    this.talk.ask(
+    this.needs.session.ask(
       ['push', 'test'],
       ({ code, fields }) => {
         report(TEST_RESULTS[code ?? `${fields?.[2]}`] ?? 'The server cannot send a test notification now. Try again.');
@@ -71,30 +87,30 @@ export class Push {
 
   tick() {
     const { timer } = this;
-    if (!timer || this.talk.now < timer.at) return;
+    if (!timer || this.needs.session.now < timer.at) return;
     this.timer = null;
     timer.act();
   }
 
   /** Subscribes or ends the subscription, as the switch says. `push` is stored while the cluster may have one. */
   async sync() {
-    const { talk } = this;
-    const { pusher } = talk.shell;
+    const { needs } = this;
+    const { pusher } = this;
     const attempt = ++this.attempt;
-    const isLast = () => attempt === this.attempt && talk.push === this && talk.isIn;
+    const isLast = () => attempt === this.attempt && needs.session.isLoggedIn;
     this.timer = null;
     if (!pusher) return;
     if (!pusher.isWanted()) {
       this.report('');
-      if (!talk.keep.get('push')) return;
+      if (!needs.keep.get('push')) return;
       pusher.unsubscribe();
-      if (await this.ask(isLast, 'end')) talk.keep.set('push');
+      if (await this.ask(isLast, 'end')) needs.keep.set('push');
       return;
     }
     const [, , key] = (await this.ask(isLast)) ?? [];
     if (!key) return;
     this.key = key;
-    this.timer = { at: talk.now + PATIENCE, act: () => this.report(NO_SERVICE) };
+    this.timer = { at: needs.session.now + PATIENCE, act: () => this.report(NO_SERVICE) };
     const fields = await pusher.subscribe(key).catch(() => null);
     if (!isLast()) return;
     this.timer = null;
@@ -102,7 +118,7 @@ export class Push {
       this.shareLogin();
       return this.report(NO_SERVICE);
     }
-    talk.keep.set('push', true);
+    needs.keep.set('push', true);
     const answer = await this.ask(isLast, ...fields);
     if (!answer) return;
     // A backup with another key was restored between the two requests.
@@ -115,8 +131,8 @@ export class Push {
 
   /** Gives the worker the login with which it renews the subscription and acknowledges incidents. */
   shareLogin() {
-    const { me, keep, shell } = this.talk;
-    shell.pusher?.storeLogin({ name: me, ticket: keep.get('ticket'), key: this.key, addresses: keep.get('doors', []) });
+    const { me, keep } = this.needs;
+    this.pusher?.storeLogin({ name: me, ticket: keep.get('ticket'), key: this.key, addresses: keep.get('doors', []) });
   }
 
   /**
@@ -124,12 +140,12 @@ export class Push {
    * @param {() => boolean} isLast @param {string[]} fields @returns {Promise<string[] | void>}
    */
   async ask(isLast, ...fields) {
-    const { talk } = this;
+    const { needs } = this;
     if (!isLast()) return;
     /** @type {Reply} */
-    const { code, isForNow, fields: answer } = await new Promise((done) => talk.ask(['push', ...fields], done, { isOnce: true }));
+    const { code, isForNow, fields: answer } = await new Promise((done) => needs.session.ask(['push', ...fields], done, { isOnce: true }));
     if (!isLast()) return;
-    if (isForNow) this.timer = { at: talk.now + AGAIN, act: () => this.sync() };
+    if (isForNow) this.timer = { at: needs.session.now + AGAIN, act: () => this.sync() };
     const [, , endpoint] = fields;
     if (code === 'FORBIDDEN' && endpoint) this.report(explainRefusedHost(endpoint));
     else if (code && !isForNow && fields[0] !== 'end') this.report(REFUSED);
@@ -140,6 +156,6 @@ export class Push {
   report(problem, isSubscribed = false) {
     this.problem = problem;
     this.isSubscribed = isSubscribed;
-    this.talk.shell.changed();
+    this.needs.changed();
   }
 }

@@ -5,6 +5,9 @@ import { LIMITS } from '../../store/action-limits.js';
 import { describeLeftOut, sendAnswer } from './answers.js';
 import { explain } from './requests.js';
 
+/** @import { Incidents } from './incidents.js' */
+/** @import { Action, ActionKind, ActionReply } from '../../store/action-types.js' */
+
 /** The incidents that an answer names. @param {Action} action */
 export const listAnswered = ({ fields = [] }) => `${fields[1]}`.split(',').map(Number);
 
@@ -17,7 +20,7 @@ function limitAnswer({ fields: [op, , duration] = [] }) {
   return duration ? LIMITS.day : LIMITS.hour;
 }
 
-/** @param {Talk['incidents']} incidents @param {(text: string) => void} showNotice @returns {Record<string, ActionKind>} */
+/** @param {Incidents} incidents @param {(text: string) => void} showNotice @returns {Record<string, ActionKind>} */
 export const listIncidentKinds = (incidents, showNotice) => ({
   page: {
     limit: LIMITS.quarterHour,

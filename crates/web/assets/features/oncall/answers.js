@@ -6,6 +6,10 @@ import { RAN_OUT } from '../../store/action-limits.js';
 import { parseCards } from './cards.js';
 import { urgencyOf } from './urgency.js';
 
+/** @import { Reply } from '../../connection/wire.js' */
+/** @import { Incident } from './types.js' */
+/** @import { Action, Attempt, Gravity } from '../../store/action-types.js' */
+
 /** The rank of `error`. An unknown word may mean more. */
 const ERROR = 3;
 

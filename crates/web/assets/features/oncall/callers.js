@@ -4,10 +4,11 @@
 import { asText } from '../../connection/wire.js';
 import { question } from '../../widgets/dialogs.js';
 import { button, el, said } from '../../widgets/dom.js';
-import { labelControl } from '../../widgets/forms.js';
-import { showSavingForm } from './fields.js';
-import { hint, part, person, row, rowList, section } from './sections.js';
+import { labelControl, showSavingForm } from '../../widgets/forms.js';
+import { hint, part, person, row, rowList, section } from '../../widgets/sections.js';
 import { WAITING_FOR_CONNECTION, describeSentPage, named } from './wording.js';
+
+/** @import { Needs } from './index.js' */
 
 /** A text of this length always fits into one message. */
 const LETTERS_MAX = 2000;
@@ -18,19 +19,19 @@ const describeExposure = (room) =>
   'They learn who has acknowledged their page, and can read no message or incident. ' +
   'Other rooms can escalate to this one, and then see when their own members will be on call here.';
 
-/** Returns why it has failed, if it has. @param {Talk} talk @param {string} room @param {boolean} takesCallers */
-export async function changeCallers(talk, room, takesCallers) {
-  const problem = await talk.schedule.change(['set', room, 'callers', takesCallers ? 'anyone' : 'members']);
-  talk.callable.refresh();
+/** Returns why it has failed, if it has. @param {Needs} needs @param {string} room @param {boolean} takesCallers */
+export async function changeCallers(needs, room, takesCallers) {
+  const problem = await needs.schedule.change(['set', room, 'callers', takesCallers ? 'anyone' : 'members']);
+  needs.callable.refresh();
   return problem;
 }
 
-/** The section of a room's settings. @param {Talk} talk @param {Acts} acts @param {string} room @param {{ takesCallers: boolean, isOwner: boolean }} state */
-export function makeCallersSetting(talk, acts, room, { takesCallers, isOwner }) {
+/** The section of a room's settings. @param {Needs} needs @param {string} room @param {{ takesCallers: boolean, isOwner: boolean }} state */
+export function makeCallersSetting(needs, room, { takesCallers, isOwner }) {
   const label = takesCallers ? 'Turn off' : 'Allow';
   async function change() {
     const isSure = takesCallers || (await question(`Let anyone page ${named(room)}?`, 'Allow', [], describeExposure(room)));
-    if (isSure) acts.fail(await changeCallers(talk, room, !takesCallers));
+    if (isSure) needs.showNotice(await changeCallers(needs, room, !takesCallers));
   }
   const toggle = button(label, { ariaLabel: `${label} pages from other teams`, onclick: change });
   return section(
@@ -40,9 +41,9 @@ export function makeCallersSetting(talk, acts, room, { takesCallers, isOwner }) 
   );
 }
 
-/** @param {Talk} talk @param {Acts} acts @param {{ room: string, name: string }} callable */
-function showPageForm(talk, acts, { room, name }) {
-  const isMember = Boolean(talk.chats.get(room));
+/** @param {Needs} needs @param {{ room: string, name: string }} callable */
+function showPageForm(needs, { room, name }) {
+  const isMember = Boolean(needs.chats.get(room));
   const text = el('textarea', { required: true, rows: 3, maxLength: LETTERS_MAX, dir: 'auto' });
   const who = name
     ? `This pages ${named(name)}, who is on call, and goes on until somebody acknowledges.`
@@ -55,28 +56,28 @@ function showPageForm(talk, acts, { room, name }) {
   ];
   const { dialog } = showSavingForm(`Page ${room}`, 'Page', parts, async () => {
     if (!asText(text.value)) return 'Say what is wrong.';
-    const sending = talk.incidents.trigger(room, '', text.value);
-    if (!talk.isServed) {
+    const sending = needs.incidents.trigger(room, '', text.value);
+    if (!needs.session.isServed) {
       dialog.close();
-      acts.showNotice(`${WAITING_FOR_CONNECTION}.`);
+      needs.showNotice(`${WAITING_FOR_CONNECTION}.`);
     }
     const { problem } = await sending;
     if (problem && dialog.open) return problem;
     // A notice inside the dialog would close with it.
     dialog.close();
-    acts.showNotice(problem || describeSentPage(room, isMember));
+    needs.showNotice(problem || describeSentPage(room, isMember));
     return '';
   });
   text.focus();
 }
 
-/** Returns the list of the rooms that take callers, unless there are none. @param {Talk} talk @param {Acts} acts */
-export function callableParts(talk, acts) {
-  const { rooms, version } = talk.callable;
+/** Returns the list of the rooms that take callers, unless there are none. @param {Needs} needs */
+export function callableParts(needs) {
+  const { rooms } = needs.callable;
   const makeRow = (/** @type {typeof rooms[0]} */ callable) => {
     const { room, name } = callable;
-    const onCall = name ? person(talk, name) : el('small', {}, 'Nobody is on call');
-    const onclick = () => showPageForm(talk, acts, callable);
+    const onCall = name ? person(needs, name) : el('small', {}, 'Nobody is on call');
+    const onclick = () => showPageForm(needs, callable);
     return row(
       el('span', { className: 'callable' }, said('b', 'name', room), ' ', onCall),
       '',
@@ -85,5 +86,5 @@ export function callableParts(talk, acts) {
   };
   const make = () =>
     section('Page a team', '', hint('In an emergency, anyone can page the person on call in these rooms.'), rowList(rooms.map(makeRow)));
-  return rooms.length ? [part('callable', [version, talk.people.version], make)] : [];
+  return rooms.length ? [part('callable', [rooms, needs.people.names], make)] : [];
 }

@@ -6,6 +6,9 @@ import { shape } from '../../store/text/text.js';
 import { el, folded, made, said, sync } from '../../widgets/dom.js';
 import { icon } from '../../widgets/icons.js';
 
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Card, CardAlert, Incident } from './types.js' */
+
 /** @type {Texts} */
 const STATE_WORDS = { new: 'New', resolved: 'Recovered' };
 

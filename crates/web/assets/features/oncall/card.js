@@ -2,15 +2,21 @@
 // The card of an incident, which the banner, the room, the thread and the on-call view share.
 
 import { BREAK, addressOf, inside } from '../../connection/wire.js';
-import { openPhoneGuide } from '../phones/guide.js';
-import { button, el, put, said, stepRow, sync } from '../../widgets/dom.js';
+import { button, el, put, said, sync } from '../../widgets/dom.js';
 import { icon } from '../../widgets/icons.js';
 import { gravityOf, hasWorsened } from './answers.js';
 import { drawAlerts, drawLinks } from './card-details.js';
 import { actOnIncidents, makeActionButtons } from './incident-actions.js';
-import { drawActionButtons, makeBadges, makeSteps } from './incident-parts.js';
+import { drawActionButtons, makeBadges, makeSteps, stepRow } from './incident-parts.js';
 import { titleOf } from './titles.js';
-import { describePages, formatAge, formatShortTime, named, summarise } from './wording.js';
+import { describePages, named, summarise } from './wording.js';
+import { formatAge, formatShortTime } from '../../store/dates.js';
+import { currentHold } from './shifts.js';
+import { hasChanged } from '../../store/inputs.js';
+
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Incident, PageLabel } from './types.js' */
 
 /** A card that has just appeared or worsened ignores its buttons this long, because a tap was meant for whatever was there before. */
 const LOCKED_FOR = 1000;
@@ -21,11 +27,11 @@ const NEXT_ACTIONS = { triggered: 'acknowledge', acknowledged: 'resolve' };
 /** Counts the cards, for the ids of their titles. */
 let cardCount = 0;
 
-/** @param {Talk} talk @param {PageLabel} page */
-function makePageRow(talk, page) {
+/** @param {Needs} needs @param {PageLabel} page */
+function makePageRow(needs, page) {
   const row = stepRow(page);
   if (page.remedy) row.append('. ', el('span', { className: 'remedy' }, page.remedy));
-  if (page.offersGuide) row.append(' ', button('Set up your phone', { onclick: () => openPhoneGuide(talk) }));
+  if (page.offersGuide) row.append(' ', button('Set up your phone', { onclick: () => needs.phones.openGuide() }));
   return row;
 }
 
@@ -40,17 +46,16 @@ function describeFirstAlert({ card, text }) {
 
 /**
  * `act` carries out the action of a button.
- * @param {Talk} talk @param {Acts} acts @param {Incident} incident
+ * @param {Needs} needs @param {Incident} incident
  * @param {{ isLinked?: boolean, isLocked?: boolean, isUnfolded?: boolean, act?: (action: string) => unknown }} options
  */
 export function makeCard(
-  talk,
-  acts,
+  needs,
   incident,
-  { isLinked = false, isLocked = false, isUnfolded = false, act = (action) => actOnIncidents(talk, acts, action, [incident.id]) } = {},
+  { isLinked = false, isLocked = false, isUnfolded = false, act = (action) => actOnIncidents(needs, action, [incident.id]) } = {},
 ) {
   const { id, room } = incident;
-  const badges = makeBadges(talk, incident);
+  const badges = makeBadges(needs, incident);
   const title = Object.assign(
     said(isLinked ? 'a' : 'b', 'cause', ''),
     { id: `card-${++cardCount}` },
@@ -87,19 +92,18 @@ export function makeCard(
     pages,
     el('div', { className: 'card-actions' }, ...answers, links, fold),
   );
-  /** What the last drawing depended on. */
-  let drawn = '';
+
   let gravity = gravityOf(incident);
 
   fold.onclick = () => {
     isUnfolded = !isUnfolded;
-    acts.changed();
+    needs.changed();
   };
   function lock() {
     isLocked = true;
     setTimeout(() => {
       isLocked = false;
-      acts.changed();
+      needs.changed();
     }, LOCKED_FOR);
   }
   if (isLocked) lock();
@@ -132,28 +136,23 @@ export function makeCard(
 
   /** Only one card on the screen `showsPages`, so that a failure is said once. `text` is the whole message, if that is at hand. */
   function draw(showsPages = true, text = '') {
-    const { incidents, schedule, hasQuorum, me } = talk;
+    const { incidents, schedule, me } = needs;
+    const { hasQuorum } = needs.session;
     const { card, state, severity } = incident;
     const now = Date.now();
-    incidents.cards.want(incident);
-    if (isUnfolded) incidents.fetchSteps([incident]);
+    incidents.cards.want(incident, isUnfolded);
     // A second tap on *Acknowledge* must not hit *Resolve*, which takes its place.
     if (element.dataset.state === 'triggered' && state === 'acknowledged') lock();
     if (hasWorsened(gravity, gravityOf(incident))) lock();
     gravity = gravityOf(incident);
-    const sign = [
-      incidents.version,
-      schedule.version,
-      talk.people.version,
+    const context = [
+      currentHold(schedule.rooms.get(room), now),
+      needs.people.names,
       incidents.isCurrent,
       hasQuorum,
       Math.floor(now / 60_000),
-      isLocked,
-      isUnfolded,
-      showsPages,
-    ].join();
-    if (sign === drawn) return;
-    drawn = sign;
+    ];
+    if (!hasChanged(element, [incident, context, isLocked, isUnfolded, showsPages])) return;
     Object.assign(element.dataset, { state, rank: severity?.rank ?? 0 });
     put(title, titleOf(incident));
     put(description, isUnfolded || state === 'resolved' ? '' : describeFirstAlert(incident));
@@ -165,7 +164,7 @@ export function makeCard(
     sync(
       pages,
       labels.map((page) => ({ ...page, key: `${page.label} ${page.remedy}` })),
-      (page) => makePageRow(talk, page),
+      (page) => makePageRow(needs, page),
     );
     drawButtons(now);
     fold.ariaExpanded = `${isUnfolded}`;

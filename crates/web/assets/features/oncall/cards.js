@@ -4,6 +4,10 @@
 import { PAGER } from '../../connection/wire.js';
 import { findIncidents } from '../../store/text/notices.js';
 
+/** @import { Line, Reply } from '../../connection/wire.js' */
+/** @import { Incidents } from './incidents.js' */
+/** @import { Card, Incident } from './types.js' */
+
 /** One request names at most this many incidents. */
 const IDS_MAX = 100;
 /** These events can come with a new alert. */
@@ -14,19 +18,22 @@ export class Cards {
   #fresh = new WeakSet();
   /** The incidents on the screen, which are fetched first, even if they are resolved. @type {Set<Incident>} */
   #shown = new Set();
+  /** The incidents whose steps are on the screen. @type {Set<Incident>} */
+  #unfolded = new Set();
   #isFetching = false;
   #idsMax = IDS_MAX;
   #incidents;
   /** Whether the incidents of the first list have their cards, and so their order. */
   isLoaded = false;
 
-  /** @param {Talk['incidents']} incidents */
+  /** @param {Incidents} incidents */
   constructor(incidents) {
     this.#incidents = incidents;
   }
 
-  /** @param {Incident} incident */
-  want(incident) {
+  /** A card is being drawn. @param {Incident} incident */
+  want(incident, needsSteps = false) {
+    if (needsSteps && !incident.hasAllSteps) this.#unfolded.add(incident);
     if (!this.#fresh.has(incident)) this.#shown.add(incident);
   }
 
@@ -76,7 +83,9 @@ export class Cards {
   /** Sends the next request, if one is needed. */
   fetch() {
     const incidents = this.#incidents;
-    if (this.#isFetching || !incidents.talk.isIn || !incidents.isFresh) return;
+    for (const incident of this.#unfolded) if (incident.hasAllSteps) this.#unfolded.delete(incident);
+    incidents.fetchSteps([...this.#unfolded]);
+    if (this.#isFetching || !incidents.needs.session.isLoggedIn || !incidents.isFresh) return;
     const wanted = new Set([...this.#shown, ...incidents.open]);
     const asked = [...wanted].filter((incident) => !this.#fresh.has(incident)).slice(0, this.#idsMax);
     for (const incident of asked) {
@@ -85,7 +94,8 @@ export class Cards {
     }
     this.#isFetching = asked.length > 0;
     this.isLoaded ||= !this.#isFetching;
-    if (this.#isFetching) incidents.talk.ask(['incidents', asked.map(({ id }) => id).join(), 'cards'], (reply) => this.#take(asked, reply));
+    if (this.#isFetching)
+      incidents.needs.session.ask(['incidents', asked.map(({ id }) => id).join(), 'cards'], (reply) => this.#take(asked, reply));
   }
 
   /** @param {Incident[]} asked @param {Reply} reply */
@@ -97,7 +107,7 @@ export class Cards {
     }
     for (const incident of asked) if (incident.text) Object.assign(incident, cards.get(incident.id) ?? { card: undefined });
     this.#isFetching = false;
-    this.#incidents.version++;
+
     this.fetch();
   }
 }

@@ -4,6 +4,8 @@
 
 import { named } from './wording.js';
 
+/** @import { Escalation, Skipped } from './types.js' */
+
 export const TARGETS_MAX = 5;
 
 /** The request that sets an escalation, or removes it if it has no targets. @param {string} room @param {Escalation} escalation */

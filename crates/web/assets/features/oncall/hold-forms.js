@@ -2,13 +2,17 @@
 // The dialogs that hold a room's pages back: maintenance, and paging hours.
 
 import { button, el } from '../../widgets/dom.js';
-import { labelControl, textField } from '../../widgets/forms.js';
-import { choice, daysField, durationField, pair, showSavingForm, zoneChoice } from './fields.js';
-import { hint } from './sections.js';
-import { PERIODS_MAX, WEEKDAYS, printHours, splitHours } from './typed.js';
+import { choice, labelControl, pair, showSavingForm, textField } from '../../widgets/forms.js';
+import { daysField, durationField, zoneChoice } from './fields.js';
+import { hint } from '../../widgets/sections.js';
+import { PERIODS_MAX, WEEKDAYS, printHours, splitHours } from '../../store/typed-times.js';
 import { makeWaitingAlerts } from './waiting-alerts.js';
-import { toLocalInput } from './wording.js';
 import { WORKING_DAYS } from './working-days.js';
+import { toLocalInput } from '../../store/dates.js';
+
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { WeeklyPeriod } from '../../store/typed-times.js' */
 
 const DAY = 86_400_000;
 const OFFICE_HOURS = { days: WORKING_DAYS, from: '09:00', until: '17:00' };
@@ -18,17 +22,17 @@ const SCOPES = { all: 'Incidents of any severity', warnings: 'Only warning and i
 const EFFECT =
   'Incidents still open and resolve, and those that are still triggered page together afterwards. A page to a named person always gets through.';
 
-/** @param {Talk} talk @param {string} room @param {boolean} isRunning */
-export function editMaintenance(talk, room, isRunning) {
+/** @param {Needs} needs @param {string} room @param {boolean} isRunning */
+export function editMaintenance(needs, room, isRunning) {
   const duration = durationField('From now, hold pages for', ['30m', '1h', '2h', '4h', '8h'], '1h');
   const parts = [hint(`Nobody is paged during maintenance, and the person on call is told so. ${EFFECT}`), duration.element];
   showSavingForm(`Maintenance in ${room}`, isRunning ? 'Save' : 'Start', parts, () =>
-    talk.schedule.change(['maintenance', room, duration.read()]),
+    needs.schedule.change(['maintenance', room, duration.read()]),
   );
 }
 
-/** @param {Talk} talk @param {string} room */
-export function planMaintenance(talk, room) {
+/** @param {Needs} needs @param {string} room */
+export function planMaintenance(needs, room) {
   const from = textField(
     'Begins',
     { type: 'datetime-local', required: true, value: toLocalInput(new Date(Date.now() + DAY).setMinutes(0, 0, 0)) },
@@ -40,7 +44,7 @@ export function planMaintenance(talk, room) {
     pair(from.row, duration.element),
   ];
   showSavingForm(`Plan maintenance in ${room}`, 'Plan', parts, () =>
-    talk.schedule.change(['maintenance', room, new Date(from.input.value).toISOString(), duration.read()]),
+    needs.schedule.change(['maintenance', room, new Date(from.input.value).toISOString(), duration.read()]),
   );
 }
 
@@ -59,8 +63,8 @@ function periodFields(period, remove) {
   return { element, read: () => ({ days: days.read(), from: from.input.value, until: until.input.value.replace('00:00', '24:00') }) };
 }
 
-/** @param {Talk} talk @param {string} room @param {string} setting @param {boolean} holdsOnlyWarnings */
-export function editHours(talk, room, setting, holdsOnlyWarnings) {
+/** @param {Needs} needs @param {string} room @param {string} setting @param {boolean} holdsOnlyWarnings */
+export function editHours(needs, room, setting, holdsOnlyWarnings) {
   const before = splitHours(setting);
   /** @type {Set<ReturnType<typeof periodFields>>} */
   const rows = new Set();
@@ -87,7 +91,7 @@ export function editHours(talk, room, setting, holdsOnlyWarnings) {
   const savedScope = holdsOnlyWarnings ? 'warnings' : 'all';
   const scope = choice(Object.keys(SCOPES), savedScope, (word) => SCOPES[word]);
   const waiting = el('div');
-  const showWaiting = () => waiting.replaceChildren(scope.value === 'warnings' ? makeWaitingAlerts(talk, room) : '');
+  const showWaiting = () => waiting.replaceChildren(scope.value === 'warnings' ? makeWaitingAlerts(needs, room) : '');
   scope.onchange = showWaiting;
   showWaiting();
   const parts = [
@@ -102,7 +106,7 @@ export function editHours(talk, room, setting, holdsOnlyWarnings) {
     const periods = [...rows].map(({ read }) => read());
     if (periods.some(({ from, until }) => from === until)) return 'Choose two different times, or midnight twice for whole days.';
     // The scope comes first, so that new hours never hold an outage for a moment.
-    const problem = scope.value === savedScope ? '' : await talk.schedule.change(['set', room, 'hours_for', scope.value]);
-    return problem || talk.schedule.change(['set', room, 'hours', printHours({ periods, zone: zone.value })]);
+    const problem = scope.value === savedScope ? '' : await needs.schedule.change(['set', room, 'hours_for', scope.value]);
+    return problem || needs.schedule.change(['set', room, 'hours', printHours({ periods, zone: zone.value })]);
   });
 }

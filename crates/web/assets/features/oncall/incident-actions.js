@@ -7,7 +7,11 @@ import { labelControl } from '../../widgets/forms.js';
 import { describeLeftOut } from './answers.js';
 import { durationField } from './fields.js';
 import { fetchCandidates, personChoice } from './person-choice.js';
-import { secondsIn } from './typed.js';
+import { secondsIn } from '../../store/typed-times.js';
+
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Incident } from './types.js' */
 
 /** The longest snooze across flaps. */
 const FLAPS_SECONDS_MAX = 86_400;
@@ -63,12 +67,12 @@ function askForSnooze(incidents) {
   ]);
 }
 
-/** @param {Talk} talk @param {Acts} acts @param {Incident} incident */
-async function askForPerson(talk, acts, { room }) {
-  const candidates = await fetchCandidates(talk, room);
+/** @param {Needs} needs @param {Incident} incident */
+async function askForPerson(needs, { room }) {
+  const candidates = await fetchCandidates(needs, room);
   const { members, problem } = candidates;
-  const names = members.filter((name) => name !== talk.me && !talk.traits.isBot(name));
-  if (problem || !names.length) return acts.fail(problem || 'Nobody else is in this room.');
+  const names = members.filter((name) => name !== needs.me && !needs.traits.isBot(name));
+  if (problem || !names.length) return needs.showNotice(problem || 'Nobody else is in this room.');
   const { select: person, warning } = personChoice(candidates, names, () => ({ from: Date.now(), until: Date.now() + 1 }));
   const note = el(
     'p',
@@ -78,40 +82,39 @@ async function askForPerson(talk, acts, { room }) {
   return ask('Hand over this incident', 'Hand over', [note, labelControl('Hand to', person), warning], () => [person.value]);
 }
 
-/** Resolves with the op of an action and the fields after its ids, or with nothing. @param {Talk} talk @param {Acts} acts @param {string} action @param {Incident[]} incidents */
-async function prepare(talk, acts, action, incidents) {
+/** Resolves with the op of an action and the fields after its ids, or with nothing. @param {Needs} needs @param {string} action @param {Incident[]} incidents */
+async function prepare(needs, action, incidents) {
   if (action === 'snooze') return askForSnooze(incidents).then((more) => more && ['acknowledge', ...more]);
-  if (action === 'handover') return askForPerson(talk, acts, incidents[0]).then((more) => more && ['escalate', ...more]);
+  if (action === 'handover') return askForPerson(needs, incidents[0]).then((more) => more && ['escalate', ...more]);
   if (action !== 'resolve' || incidents.length < 2) return [action];
   const note = 'This cannot be undone. Incidents that you have not selected stay open.';
   return (await confirmLoss(`Resolve ${counting(incidents.length, 'incident')}?`, 'Resolve', note)) && [action];
 }
 
-/** Ends a snooze across flaps. Resolves with the problem, if any. @param {Talk} talk @param {number[]} ids */
-export async function endSnooze(talk, ids) {
+/** Ends a snooze across flaps. Resolves with the problem, if any. @param {Needs} needs @param {number[]} ids */
+export async function endSnooze(needs, ids) {
   const fields = ['acknowledge', ids.join(), 0, 'flaps'];
-  return (await talk.outbox.submit({ kind: 'endSnooze', chat: '', target: ids[0], fields })).problem;
+  return (await needs.outbox.submit({ kind: 'endSnooze', chat: '', target: ids[0], fields })).problem;
 }
 
 /**
  * Acts on these incidents as they are now, whatever arrives or worsens while a question is open. Resolves with whether it was done.
- * @param {Talk} talk @param {Acts} acts @param {string} action @param {number[]} ids
+ * @param {Needs} needs @param {string} action @param {number[]} ids
  */
-export async function actOnIncidents(talk, acts, action, ids) {
-  const seen = talk.incidents.gravities(ids);
+export async function actOnIncidents(needs, action, ids) {
+  const seen = needs.incidents.gravities(ids);
   const [op, ...more] =
     (await prepare(
-      talk,
-      acts,
+      needs,
       action,
-      ids.flatMap((id) => talk.incidents.get(id) ?? []),
+      ids.flatMap((id) => needs.incidents.get(id) ?? []),
     )) || [];
   if (!op) return false;
   const { problem, count, leftOut } =
     op === 'unsnooze'
-      ? { problem: await endSnooze(talk, ids), count: 0, leftOut: [] }
-      : await talk.incidents.act(op, ids, Date.now(), more, seen);
-  if (problem || leftOut.length) acts.fail(problem || describeLeftOut(leftOut));
-  else if (more[1] && !count) acts.fail('Nothing was snoozed. Use the newest incident of this alert.');
+      ? { problem: await endSnooze(needs, ids), count: 0, leftOut: [] }
+      : await needs.incidents.act(op, ids, Date.now(), more, seen);
+  if (problem || leftOut.length) needs.showNotice(problem || describeLeftOut(leftOut));
+  else if (more[1] && !count) needs.showNotice('Nothing was snoozed. Use the newest incident of this alert.');
   return !problem;
 }

@@ -5,27 +5,31 @@ import { inside } from '../../connection/wire.js';
 import { button, counting, el, put, said, sync } from '../../widgets/dom.js';
 import { icon } from '../../widgets/icons.js';
 import { makeCard } from './card.js';
-import { choice } from './fields.js';
 import { actOnIncidents, makeActionButtons } from './incident-actions.js';
 import { makeBadges } from './incident-parts.js';
 import { IncidentSelection } from './selection.js';
 import { titleOf } from './titles.js';
-import { formatAge } from './wording.js';
+import { formatAge } from '../../store/dates.js';
+import { choice } from '../../widgets/forms.js';
+import { hasChanged } from '../../store/inputs.js';
+
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Incident, OnCallTab } from './types.js' */
 
 /** @type {Texts} */
 const ORDERS = { state: 'Most urgent first', severity: 'By severity', newest: 'Newest first', oldest: 'Oldest first' };
 
-/** `links` are further buttons of an unfolded row. @param {Talk} talk @param {Acts} acts @param {Record<string, (incident: Incident) => void>} links @returns {OnCallTab} */
-export function makeIncidentList(talk, acts, links) {
-  const { incidents } = talk;
+/** `links` are further buttons of an unfolded row. @param {Needs} needs @param {Record<string, (incident: Incident) => void>} links @returns {OnCallTab} */
+export function makeIncidentList(needs, links) {
+  const { incidents } = needs;
   const selection = new IncidentSelection(incidents);
-  selection.order = talk.keep.get('incidentOrder', selection.order);
+  selection.order = needs.keep.get('incidentOrder', selection.order);
   /** The one row that shows its card. */
   let unfoldedId = 0;
   /** @type {ReturnType<typeof makeCard> | undefined} */
   let unfoldedCard;
-  /** What the last drawing depended on. */
-  let drawn = '';
+
   /** Whether the rows come from the cluster, and not from the saved copy. */
   let isListed = false;
   /** @type {WeakMap<HTMLElement, () => void>} */
@@ -60,7 +64,7 @@ export function makeIncidentList(talk, acts, links) {
   const frame = el('div', { className: 'scroller', tabIndex: -1 }, list, empty, more);
 
   function redraw() {
-    drawn = '';
+    drawRows();
     draw();
   }
 
@@ -74,7 +78,7 @@ export function makeIncidentList(talk, acts, links) {
 
   /** @param {string} action @param {number[]} ids */
   async function act(action, ids) {
-    if (!(await actOnIncidents(talk, acts, action, ids))) return;
+    if (!(await actOnIncidents(needs, action, ids))) return;
     // A selection that stayed would be part of the next action, perhaps out of view.
     for (const id of ids) selection.selected.delete(id);
     if (action === 'resolve') selection.dropResolved();
@@ -86,14 +90,14 @@ export function makeIncidentList(talk, acts, links) {
     const ids = selection.chosenFor(action);
     const answered = [...selection.selected].filter((id) => !ids.includes(id));
     for (const id of answered) selection.selected.delete(id);
-    if (answered.length) acts.showNotice(`${counting(answered.length, 'incident')} already had an answer, which stays as it is.`);
+    if (answered.length) needs.showNotice(`${counting(answered.length, 'incident')} already had an answer, which stays as it is.`);
     if (ids.length) await act(action, ids);
     else redraw();
   }
 
   /** @param {Incident} incident */
   function makeDetails(incident) {
-    const card = makeCard(talk, acts, incident, { isUnfolded: true, act: (action) => act(action, [incident.id]) });
+    const card = makeCard(needs, incident, { isUnfolded: true, act: (action) => act(action, [incident.id]) });
     const others = Object.entries(links).map(([label, follow]) => button(label, { className: 'quiet', onclick: () => follow(incident) }));
     const element = el('div', { className: 'row-details' }, card.element, el('div', { className: 'links' }, ...others));
     return { element, card };
@@ -103,7 +107,7 @@ export function makeIncidentList(talk, acts, links) {
   function makeRow({ incident }) {
     const { id, room } = incident;
     const box = el('input', { type: 'checkbox', ariaLabel: `Select incident ${id}` });
-    const badges = makeBadges(talk, incident);
+    const badges = makeBadges(needs, incident);
     const title = said('span', 'row-title', '');
     const place = el('small');
     const fresh = el('b', { className: 'fresh' }, 'New');
@@ -172,21 +176,14 @@ export function makeIncidentList(talk, acts, links) {
 
   function draw() {
     if (isListed !== incidents.cards.isLoaded) return refresh();
-    const sign = [
-      incidents.version,
-      talk.schedule.version,
-      talk.people.version,
-      incidents.isCurrent,
-      talk.hasQuorum,
-      new Date().getMinutes(),
-    ].join();
-    if (sign !== drawn) drawRows();
-    drawn = sign;
+    const holds = [...needs.schedule.rooms.values()].map(({ hold }) => hold);
+    const context = [holds, needs.people.names, incidents.isCurrent, needs.session.hasQuorum, new Date().getMinutes()];
+    if (hasChanged(list, [incidents.open, selection.listResolved().map(incidents.get), context])) drawRows();
     if (unfoldedCard?.element.isConnected) unfoldedCard.draw();
   }
 
   order.onchange = () => {
-    talk.keep.set('incidentOrder', order.value);
+    needs.keep.set('incidentOrder', order.value);
     refresh();
   };
   arrivals.onclick = refresh;

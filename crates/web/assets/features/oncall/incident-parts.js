@@ -1,9 +1,14 @@
 // @ts-check
 // The parts of an incident that its card and its row have in common.
 
-import { button, el, put, stepRow, sync } from '../../widgets/dom.js';
+import { button, el, put, sync } from '../../widgets/dom.js';
 import { isFailure, isPagingFailed, mergeResults } from './page-results.js';
-import { describeIncident, describeStep, formatShortTime } from './wording.js';
+import { describeIncident, describeStep } from './wording.js';
+import { formatShortTime } from '../../store/dates.js';
+import { icon } from '../../widgets/icons.js';
+
+/** @import { Needs } from './index.js' */
+/** @import { Incident, PageResult, Step, StepLabel } from './types.js' */
 
 /** An incident shows its first step and this many of its newest, until all are asked for. */
 const STEPS_SHOWN = 3;
@@ -43,14 +48,14 @@ export function makeSteps(incident) {
   return { element, draw };
 }
 
-/** The labels for the state of an incident and for the severity that its sender gave it. @param {Talk} talk @param {Incident} incident */
-export function makeBadges(talk, incident) {
+/** The labels for the state of an incident and for the severity that its sender gave it. @param {Needs} needs @param {Incident} incident */
+export function makeBadges(needs, incident) {
   const state = el('span', { className: 'incident-state' });
   const severity = el('bdi', { className: 'severity', title: 'Severity' });
   /** A card has a line of its own for a failed page. */
   function draw(namesFailure = true) {
     const shown = namesFailure || !isPagingFailed(incident) ? incident : { ...incident, name: '', result: undefined };
-    const described = describeIncident(talk, shown, Date.now());
+    const described = describeIncident(needs, shown, Date.now());
     state.dataset.state = described.state;
     put(state, described.label);
     severity.hidden = !incident.severity;
@@ -67,3 +72,7 @@ export function drawActionButtons(buttons, { state, pending }, isLocked = false)
     one.classList.toggle('main', one.name === 'acknowledge' && state === 'triggered');
   }
 }
+
+/** A step of an incident as an item of a list. @param {StepLabel} step */
+export const stepRow = ({ label, isFailure }) =>
+  isFailure ? el('li', { className: 'failure' }, icon('warning'), label) : el('li', {}, label);

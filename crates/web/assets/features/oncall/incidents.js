@@ -12,6 +12,11 @@ import { Cards } from './cards.js';
 import { sumUp } from './requests.js';
 import { isHeld } from './shifts.js';
 
+/** @import { Line, Reply, Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Incident, Step } from './types.js' */
+/** @import { Action, ActionReply, Seen } from '../../store/action-types.js' */
+
 const EVENTS = ['triggered', 'paged', 'page_result', 'acknowledged', 'escalated', 'resolved', 'expired'];
 /** The replies to these requests contain past events, in the same form as live ones. */
 const REPLAYING = ['history', 'find', 'thread', 'toplevel'];
@@ -40,8 +45,6 @@ export class Incidents {
   isFresh = false;
   /** The request that waits in the outbox for each incident. @type {Map<number, string>} */
   pending = new Map();
-  /** Grows with every change, so that views can skip their work. */
-  version = 0;
   /** The rooms to list again. @type {Set<string>} */
   stale = new Set();
   /** While a list is on its way, the incidents that have changed since it was asked for. @type {Set<number> | null} */
@@ -55,9 +58,9 @@ export class Incidents {
   /** @type {{ room: string, until: number, result: Promise<{ problem: string, id: number }> } | undefined} */
   lastTest;
 
-  /** @param {Talk} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Needs} needs */
+  constructor(needs) {
+    this.needs = needs;
     this.cards = new Cards(this);
   }
 
@@ -75,7 +78,7 @@ export class Incidents {
 
   /** Whether the incidents are known to be those of the cluster. */
   get isCurrent() {
-    return this.isFresh && this.talk.isIn && this.talk.hasQuorum;
+    return this.isFresh && this.needs.session.isServed;
   }
 
   /** These messages were shown to the person. @param {number[]} ids */
@@ -94,13 +97,13 @@ export class Incidents {
 
   /** Whether the last page of a triggered incident went to this account. @param {Incident} [incident] */
   isPagingMe(incident) {
-    return incident?.state === 'triggered' && [this.talk.me, '@all'].includes(incident.name);
+    return incident?.state === 'triggered' && [this.needs.me, '@all'].includes(incident.name);
   }
 
   /** Whether an incident pages this account, or will as soon as a bundling pause ends. @param {Incident} incident @param {number} now */
   isDueForMe(incident, now) {
     if (this.isPagingMe(incident)) return true;
-    const { me, schedule } = this.talk;
+    const { me, schedule } = this.needs;
     const due = incident.state === 'triggered' && incident.card?.due;
     const room = schedule.rooms.get(incident.room);
     if (!due || !room || (!due.only && isHeld(room, incident, now))) return false;
@@ -122,12 +125,12 @@ export class Incidents {
   }
 
   tick() {
-    if (!this.stale.size || this.overtaken || !this.talk.isIn) return;
+    if (!this.stale.size || this.overtaken || !this.needs.session.isLoggedIn) return;
     const [room] = this.stale.has(ALL_ROOMS) ? [ALL_ROOMS] : this.stale;
     if (room) this.stale.delete(room);
     else this.stale.clear();
     const overtaken = (this.overtaken = new Set());
-    this.talk.ask(['incidents', room, 'details'], ({ code, data }) => {
+    this.needs.session.ask(['incidents', room, 'details'], ({ code, data }) => {
       this.overtaken = null;
       if (!code) this.takeList(room, data, overtaken);
       this.tick();
@@ -162,16 +165,14 @@ export class Incidents {
     }
     for (const [word, ...fields] of data) if (word === 'incident_severity') this.setSeverity(fields);
     // The list was cut off, so rooms with newer messages may have more incidents.
-    for (const { name, newest } of this.talk.chats.all.values()) if (name.startsWith('#') && newest > last) this.stale.add(name);
+    for (const { name, newest } of this.needs.chats.all.values()) if (name.startsWith('#') && newest > last) this.stale.add(name);
     this.isListed = this.isFresh = true;
-    this.version++;
   }
 
   /** @param {string[]} fields */
   setSeverity([id, word, rank]) {
     const incident = this.get(Number(id));
     if (incident) incident.severity = word ? { word, rank: Number(rank) } : undefined;
-    this.version++;
   }
 
   /** Returns the incident with this id, which may be new. @param {number} id @param {string} room */
@@ -203,7 +204,6 @@ export class Incidents {
     from.delete(incident.id);
     to.set(incident.id, incident);
     if (this.resolved.size > RESOLVED_MAX) this.resolved.delete(Number(this.resolved.keys().next().value));
-    this.version++;
   }
 
   /** Takes an event if it is about an incident, and returns whether it was. @param {string[]} event */
@@ -215,7 +215,7 @@ export class Incidents {
       return true;
     }
     if (!EVENTS.includes(event[3])) return false;
-    if (REPLAYING.includes(`${this.talk.requests.flights[0]?.fields[0]}`)) this.held.push(event);
+    if (REPLAYING.includes(`${this.needs.session.flights[0]?.fields[0]}`)) this.held.push(event);
     else this.takeLiveEvent(event);
     return true;
   }
@@ -229,7 +229,6 @@ export class Incidents {
     if (!incident) return;
     incident.text = text;
     if (this.lastSeverity?.[0] === `${id}`) this.setSeverity(this.lastSeverity);
-    this.version++;
   }
 
   /** A reply is complete. The held events about its messages are past ones, and the others are live. @param {string[][]} data */
@@ -247,7 +246,7 @@ export class Incidents {
       const id = parseInt(event[5]);
       if (!texts.has(id)) {
         this.takeLiveEvent(event);
-      } else if (this.talk.chats.get(event[1]) && !this.talk.logs.erased.includes(id)) {
+      } else if (this.needs.chats.get(event[1]) && !this.needs.logs.erased.includes(id)) {
         const incident = this.meet(id, event[1]);
         histories.set(incident, [...(histories.get(incident) ?? []), stepOf(event)]);
       }
@@ -287,7 +286,6 @@ export class Incidents {
       [...before, ...steps.slice(0, at)].some(({ time, what, name }) => time === step.time && what === step.what && name === step.name);
     const [first, ...later] = [...before, ...steps.filter((step, at) => !isKnown(step, at))].sort((a, b) => a.time - b.time);
     incident.steps = [first, ...later.slice(-STEPS_MAX)];
-    this.version++;
     const lastPage = incident.steps.findLast(({ what, result }) => result || what === 'paged');
     if (lastPage && !before.includes(lastPage)) incident.result = lastPage.result;
     const newest = [first, ...later].findLast(({ result }) => !result);
@@ -304,9 +302,9 @@ export class Incidents {
   /** Fetches the steps of the first of these incidents that lacks some. @param {Incident[]} shown */
   fetchSteps(shown) {
     const incident = shown.find(({ hasAllSteps }) => !hasAllSteps);
-    if (!incident || this.isFetchingSteps || !this.talk.isIn) return;
+    if (!incident || this.isFetchingSteps || !this.needs.session.isLoggedIn) return;
     this.isFetchingSteps = true;
-    this.talk.ask(['history', incident.room, incident.id + 1, 1], () => {
+    this.needs.session.ask(['history', incident.room, incident.id + 1, 1], () => {
       this.isFetchingSteps = false;
       incident.hasAllSteps = true;
     });
@@ -314,18 +312,17 @@ export class Incidents {
 
   /** Asks when the acknowledgements expire, which no event tells. */
   fetchExpiries() {
-    if (!this.talk.isIn || this.overtaken) return;
+    if (!this.needs.session.isLoggedIn || this.overtaken) return;
     const unknown = this.open.filter(({ state, expiresAt }) => state === 'acknowledged' && expiresAt === undefined);
     if (this.isFetchingExpiries || !unknown.length) return;
     const asked = unknown.filter(({ room }) => room === unknown[0].room);
     for (const incident of asked) incident.expiresAt = 0;
     this.isFetchingExpiries = true;
-    this.talk.ask(['incidents', asked.length > 1 ? asked[0].room : asked[0].id, 'details'], ({ data }) => {
+    this.needs.session.ask(['incidents', asked.length > 1 ? asked[0].room : asked[0].id, 'details'], ({ data }) => {
       const details = readDetails(data);
       // After a newer acknowledgement, it has to be asked for again.
       for (const incident of asked) if (incident.expiresAt !== undefined) incident.expiresAt = details.get(incident.id)?.expiresAt ?? 0;
       this.isFetchingExpiries = false;
-      this.version++;
     });
   }
 
@@ -336,7 +333,6 @@ export class Incidents {
       if (!incident) continue;
       Object.assign(incident, { text, card: undefined });
       this.cards.invalidate(incident);
-      this.version++;
       if (text) continue;
       this.overtaken?.add(id);
       this.setState(incident, 'resolved', '');
@@ -351,20 +347,19 @@ export class Incidents {
     this.held = this.held.filter((event) => event[1] !== room);
     // A list that is on its way may still have them.
     if (this.overtaken) this.stale.add(ALL_ROOMS);
-    this.version++;
   }
 
   /** Opens an incident that pages the account `name`, or else the on-call order. @param {string} room @param {string} name @param {string} typed */
   async trigger(room, name, typed, typedAt = Date.now()) {
     const text = asText(typed);
     if (pieces(text).length > 1) return { problem: sentence('TOO_LONG'), id: 0 };
-    const { problem, fields = [] } = await this.talk.outbox.submit({ kind: 'page', chat: room, value: name, text, typedAt });
+    const { problem, fields = [] } = await this.needs.outbox.submit({ kind: 'page', chat: room, value: name, text, typedAt });
     return { problem, id: problem ? 0 : Number(fields[2]) };
   }
 
   /** Opens an incident that pages only this account, unless that is being done, or has just been. @param {string} room */
   sendTestPage(room) {
-    const { me } = this.talk;
+    const { me } = this.needs;
     if (this.lastTest?.room === room && Date.now() < this.lastTest.until) return this.lastTest.result;
     const until = Date.now() + DOUBLE_CLICK;
     const test = { room, until: Infinity, result: this.trigger(room, me, `Test page for ${me}. No action is needed.`) };
@@ -374,16 +369,16 @@ export class Incidents {
 
   /** The person's page has opened an incident. @param {Action} action @param {Reply} reply */
   onTriggered({ chat: room, text }, { fields = [] }) {
-    const { talk } = this;
+    const { needs } = this;
     // A caller cannot read the incident. If the account's rooms are merely not listed yet, the list of incidents has it.
-    if (!talk.chats.get(room)) return this.list();
-    const line = { id: Number(fields[2]), from: talk.me, to: room, time: Date.parse(fields[4]), text };
-    talk.logs.add(room, line);
-    talk.chats.count(line);
+    if (!needs.chats.get(room)) return this.list();
+    const line = { id: Number(fields[2]), from: needs.me, to: room, time: Date.parse(fields[4]), text };
+    needs.logs.add(room, line);
+    needs.chats.count(line);
     const incident = this.meet(line.id, room);
     Object.assign(incident, { text, seen: {} });
     this.overtaken?.add(line.id);
-    this.addSteps(incident, [{ time: line.time, what: 'triggered', name: talk.me }]);
+    this.addSteps(incident, [{ time: line.time, what: 'triggered', name: needs.me }]);
   }
 
   /**
@@ -398,7 +393,7 @@ export class Incidents {
       const part = ids.splice(0, IDS_MAX);
       const fields = [op, part.join(), ...more.flatMap((field) => field || [])];
       const compared = Object.fromEntries(op === 'escalate' ? [] : part.map((id) => [id, seen[id]]));
-      results.push(this.talk.outbox.submit({ kind: 'answer', chat: '', target: part[0], fields, time: now, seen: compared }));
+      results.push(this.needs.outbox.submit({ kind: 'answer', chat: '', target: part[0], fields, time: now, seen: compared }));
     }
     return sumUp(await Promise.all(results));
   }
@@ -409,7 +404,6 @@ export class Incidents {
     const before = this.pending;
     this.pending = new Map(actions.flatMap((action) => listAnswered(action).map((id) => [id, `${action.fields?.[0]}`])));
     for (const id of [...before.keys(), ...this.pending.keys()]) Object.assign(this.get(id) ?? {}, { pending: this.pending.get(id) ?? '' });
-    this.version++;
   }
 
   /** Returns a text that changes when somebody acts on one of these incidents. @param {number[]} ids */
@@ -429,11 +423,10 @@ export class Incidents {
       if (op === 'escalate') this.cards.invalidate(incident);
       if (!count || leftOut.includes(incident.id)) continue;
       this.overtaken?.add(incident.id);
-      this.addSteps(incident, [{ time: incident.steps.at(-1)?.time ?? 0, doneAt: action.time, what: STEP_OF[op], name: this.talk.me }]);
+      this.addSteps(incident, [{ time: incident.steps.at(-1)?.time ?? 0, doneAt: action.time, what: STEP_OF[op], name: this.needs.me }]);
       if (needsList) incident.hasAllSteps = false;
     }
     if (needsList) this.list();
-    this.version++;
   }
 }
 

@@ -1,65 +1,73 @@
 // @ts-check
-// Joins everything that on-call draws: the card of a page, the summary and the view.
+// Joins everything that on-call shows: the cards in chats, the banner of a page, the summary and the view.
 
-import { setUpPhoneReminder } from '../phones/reminder.js';
-import { $, all } from '../../widgets/dom.js';
+import { $ } from '../../widgets/dom.js';
 import { setUpPageCard } from './page-card.js';
+import { setUpPageNotifications } from './page-notifications.js';
+import { setUpPhoneReminder } from './phone-reminder.js';
+import { setUpRoomCards } from './room-cards.js';
 import { editRotation } from './rotation-form.js';
 import { drawSummary } from './summary.js';
 import { setUpOnCallView } from './view.js';
 import { useDisplayNames } from './wording.js';
 
-function listMessagesInView() {
-  const frame = $('log').getBoundingClientRect();
-  return all('#log .line').flatMap((row) => {
-    const { top, bottom } = row.getBoundingClientRect();
-    return row.item && bottom > frame.top && top < frame.bottom ? row.item.id : [];
-  });
-}
+/** @import { Hooks } from '../feature.js' */
+/** @import { Extension, Needs } from './index.js' */
+/** @import { Pane } from '../../widgets/panes.js' */
 
-/** `notify` shows a system notification for a page. @param {Talk} talk @param {Connection} connection @param {Acts} acts @param {(pages: Incident[]) => void} notify */
-export function setUpOnCall(talk, connection, acts, notify) {
-  useDisplayNames((name) => talk.people.get(name).displayName);
-  const card = setUpPageCard(talk, acts, notify);
-  const drawReminder = setUpPhoneReminder(talk, acts);
-  const view = setUpOnCallView(talk, acts, ({ room, id }) => {
-    acts.showThread(room, id);
+/** @param {Needs} needs @param {Extension[]} extensions @returns {Partial<Hooks>} */
+export function setUpOnCall(needs, extensions) {
+  const { chats, incidents, savedOnCall, signal } = needs;
+  useDisplayNames((name) => needs.people.get(name).displayName);
+  const notifications = setUpPageNotifications(needs);
+  const banner = setUpPageCard(needs, notifications.show);
+  const reminder = setUpPhoneReminder(needs);
+  const [inChat, inThread] = [false, true].map((isThread) => setUpRoomCards(needs, isThread));
+  const cardsOf = (/** @type {Pane} */ pane) => (pane.isThread ? inThread : inChat);
+  const view = setUpOnCallView(needs, extensions, ({ room, id }) => {
+    needs.showThread(room, id);
     // The thread has the card, so the banner need not repeat it.
-    card.seek();
+    banner.seek();
   });
+  needs.showView = view.show;
+  // With `names`, it opens the rotation's form with that order instead.
+  needs.showRoom = (room, names, timing) => (names ? editRotation(needs, room, names, timing) : view.show('Schedule', { room }));
 
-  function draw() {
-    card.draw(view.shownTab() === 'Incidents');
-    talk.incidents.cards.fetch();
-    view.draw();
-    drawReminder();
-    talk.incidents.fetchExpiries();
-    drawSummary(talk, connection.isOffline, card.shownId() > 0);
-  }
-
-  function tick() {
-    talk.schedule.update(Date.now());
-    talk.savedOnCall.update(Date.now());
-  }
-
-  /** With `names`, it opens the rotation's form with that order instead. @type {Acts['showOnCall']} */
-  const showRoom = (room, names, timing) => (names ? editRotation(talk, acts, room, names, timing) : view.show('Schedule', { room }));
-
-  function forget() {
-    card.forget();
-    view.forget();
-  }
-
-  $('oncall').onclick = () => showRoom(talk.open);
+  $('oncall').onclick = () => needs.showRoom(chats.open);
   $('openincidents').onclick = () => view.show('Incidents');
   $('openoncall').onclick = () => {
     $('room').close();
-    showRoom(talk.open);
+    needs.showRoom(chats.open);
   };
   // A command without ids applies to what was shown when the person began to type it.
   $('message').addEventListener('beforeinput', () => {
-    if (!$('message').selectionStart) talk.incidents.markSeen([card.shownId(), ...listMessagesInView()]);
+    if (!$('message').selectionStart) incidents.markSeen([banner.shownId(), ...needs.listInView()]);
   });
-  addEventListener('pagehide', () => talk.savedOnCall.save(Date.now()));
-  return { draw, tick, forget, card, showRoom, view };
+  addEventListener('pagehide', () => savedOnCall.save(Date.now()), { signal });
+
+  return {
+    update() {
+      reminder.update();
+      view.update();
+      notifications.closeHandled();
+    },
+    draw() {
+      banner.draw(view.shownTab() === 'Incidents');
+      view.draw();
+      reminder.draw();
+      drawSummary(needs, needs.isOffline(), banner.shownId() > 0);
+    },
+    poll() {
+      incidents.cards.fetch();
+      incidents.fetchExpiries();
+      needs.schedule.update(Date.now());
+      savedOnCall.update(Date.now());
+    },
+    isShown: () => Boolean(view.shownTab()),
+    onLinked: banner.seek,
+    markTitle: () => (banner.isPagingMe() ? '🚨' : ''),
+    arrangeRows: (items, pane, goal) => cardsOf(pane).withoutRepeats(items, goal),
+    markRows: (items, pane) => cardsOf(pane).annotate(items),
+    drawCard: (row, item, pane) => cardsOf(pane).draw(row, item),
+  };
 }

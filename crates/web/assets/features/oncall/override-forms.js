@@ -2,26 +2,30 @@
 // The dialogs that add overrides: for one shift, for a swap of two, or for any period.
 
 import { el, put } from '../../widgets/dom.js';
-import { labelControl } from '../../widgets/forms.js';
-import { pair, showSavingForm, zoneChoice } from './fields.js';
+import { labelControl, pair, showSavingForm } from '../../widgets/forms.js';
+import { zoneChoice } from './fields.js';
 import { fetchCandidates, personChoice, warnAboutAbsence } from './person-choice.js';
-import { hint } from './sections.js';
+import { hint } from '../../widgets/sections.js';
 import { coverFields, findAbsence, findDoubleShift, remainingShifts } from './shifts.js';
-import { deviceZone } from './typed.js';
-import { describePeriod, named, toLocalInput } from './wording.js';
+import { deviceZone } from '../../store/typed-times.js';
+import { describePeriod, named } from './wording.js';
+import { toLocalInput } from '../../store/dates.js';
+
+/** @import { Needs } from './index.js' */
+/** @import { Shift } from './types.js' */
 
 const HOUR = 3_600_000;
 
-/** @param {Talk} talk @param {Acts} acts @param {string} room */
-export async function addOverride(talk, acts, room) {
-  const candidates = await fetchCandidates(talk, room);
+/** @param {Needs} needs @param {string} room */
+export async function addOverride(needs, room) {
+  const candidates = await fetchCandidates(needs, room);
   const { members, problem } = candidates;
-  if (problem) return acts.fail(problem);
+  if (problem) return needs.showNotice(problem);
   const from = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now()) });
   const until = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now() + 8 * HOUR) });
   const zone = zoneChoice();
   const readPeriod = () => ({ from: Date.parse(from.value), until: Date.parse(until.value) });
-  const { select: who, warning, warn } = personChoice(candidates, members, readPeriod, talk.me);
+  const { select: who, warning, warn } = personChoice(candidates, members, readPeriod, needs.me);
   from.onchange = until.onchange = warn;
   const now = from.value;
   const parts = [
@@ -34,18 +38,18 @@ export async function addOverride(talk, acts, room) {
     if (until.value <= from.value) return 'The override must end after it starts.';
     const isLocal = zone.value === deviceZone();
     const [start, end] = [from, until].map(({ value }) => (isLocal ? new Date(value).toISOString() : `${value}[${zone.value}]`));
-    return talk.schedule.change(['override', room, who.value, isLocal && from.value === now ? '' : start, end], who.value);
+    return needs.schedule.change(['override', room, who.value, isLocal && from.value === now ? '' : start, end], who.value);
   });
 }
 
-/** Gives a shift to another person, and perhaps takes one of theirs in return. Resolves with its dialog. @param {Talk} talk @param {Acts} acts @param {string} room @param {Shift} shift @param {Shift} [proposed] */
-export async function coverShift(talk, acts, room, shift, proposed) {
-  const schedule = talk.schedule.rooms.get(room);
-  if (!schedule || shift.until === Infinity) return void addOverride(talk, acts, room);
-  const candidates = await fetchCandidates(talk, room);
+/** Gives a shift to another person, and perhaps takes one of theirs in return. Resolves with its dialog. @param {Needs} needs @param {string} room @param {Shift} shift @param {Shift} [proposed] */
+export async function coverShift(needs, room, shift, proposed) {
+  const schedule = needs.schedule.rooms.get(room);
+  if (!schedule || shift.until === Infinity) return void addOverride(needs, room);
+  const candidates = await fetchCandidates(needs, room);
   const { members, problem } = candidates;
-  const others = [talk.me, ...schedule.names, ...members].filter((name) => name !== shift.name && members.includes(name));
-  if (!others.length) return void acts.fail(problem || 'Nobody else is in this room.');
+  const others = [needs.me, ...schedule.names, ...members].filter((name) => name !== shift.name && members.includes(name));
+  if (!others.length) return void needs.showNotice(problem || 'Nobody else is in this room.');
   const shifts = remainingShifts(schedule, Date.now());
   const { select: who, warning: phoneWarning } = personChoice(
     candidates,
@@ -66,7 +70,7 @@ export async function coverShift(talk, acts, room, shift, proposed) {
     async () => {
       const [name, other] = [who.value, returned()];
       const covered = coverFields(name, shift, Date.now());
-      return talk.schedule.change(
+      return needs.schedule.change(
         other ? ['swap', room, ...covered, ...coverFields(shift.name, other, Date.now())] : ['override', room, ...covered],
         name,
       );

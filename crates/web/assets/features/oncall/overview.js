@@ -1,28 +1,30 @@
 // @ts-check
 // The tabs that show the schedules and the job heartbeats of all rooms.
 
-import { openPhoneGuide } from '../phones/guide.js';
 import { showForm } from '../../widgets/dialogs.js';
 import { button, el } from '../../widgets/dom.js';
-import { labelControl } from '../../widgets/forms.js';
+import { choice, labelControl } from '../../widgets/forms.js';
 import { callableParts } from './callers.js';
-import { choice } from './fields.js';
 import { addAbsence, showOwnCalendar } from './own-forms.js';
 import { makeRoomSchedule } from './room-schedule.js';
 import { openRoomSettings } from './room-settings.js';
-import { drawParts, heartbeatList, hint, part, removeButton, row, rowList, section } from './sections.js';
+import { drawParts, hint, part, removeButton, row, rowList, section } from '../../widgets/sections.js';
 import { describePeriod } from './wording.js';
+import { heartbeatList } from './heartbeats.js';
 
-/** Says that there is nothing only once every room that may have something has been asked. @param {Talk} talk @param {string} text */
-function describeNone({ schedule, chats, hasQuorum }, text) {
+/** @import { Needs } from './index.js' */
+/** @import { OnCallOptions, OnCallTab } from './types.js' */
+
+/** Says that there is nothing only once every room that may have something has been asked. @param {Needs} needs @param {string} text */
+function describeNone({ schedule, chats, session }, text) {
   if (chats.isListed && schedule.candidates.every((room) => schedule.rooms.has(room))) return text;
-  return hasQuorum ? 'Loading…' : 'This is not known until the servers answer.';
+  return session.hasQuorum ? 'Loading…' : 'This is not known until the servers answer.';
 }
 
-/** Shows the schedule of a room that the person chooses. @param {Talk} talk @param {Acts} acts */
-function chooseRoom(talk, acts, opensSettings = false) {
-  const rooms = talk.schedule.joined.sort();
-  if (!rooms.length) return acts.fail('Each schedule belongs to a room, so create or join one first.');
+/** Shows the schedule of a room that the person chooses. @param {Needs} needs */
+function chooseRoom(needs, opensSettings = false) {
+  const rooms = needs.schedule.joined.sort();
+  if (!rooms.length) return needs.showNotice('Each schedule belongs to a room, so create or join one first.');
   const room = choice(rooms, rooms[0]);
   const { dialog, form } = showForm('Set up a room', 'Continue', [
     hint('Each room has its own rotation, monitors and heartbeats.'),
@@ -31,17 +33,17 @@ function chooseRoom(talk, acts, opensSettings = false) {
   form.onsubmit = (event) => {
     event.preventDefault();
     dialog.close();
-    acts.showOnCallView('Schedule', { room: room.value, opensSettings });
+    needs.showView('Schedule', { room: room.value, opensSettings });
   };
 }
 
-/** Lists the person's absences that no room lists, so that each can be removed. @param {Talk} talk @param {Acts} acts @param {string[]} rooms */
-function absencesParts(talk, acts, rooms) {
-  const entries = rooms.flatMap((room) => talk.schedule.rooms.get(room)?.entries ?? []);
-  const periods = (talk.schedule.absences ?? [])
+/** Lists the person's absences that no room lists, so that each can be removed. @param {Needs} needs @param {string[]} rooms */
+function absencesParts(needs, rooms) {
+  const entries = rooms.flatMap((room) => needs.schedule.rooms.get(room)?.entries ?? []);
+  const periods = (needs.schedule.absences ?? [])
     .filter(({ id }) => !entries.some((entry) => entry.kind === 'absence' && entry.id === id))
     .map((absence) => ({ id: absence.id, period: describePeriod(absence, Date.now()) }));
-  const remove = async (/** @type {string} */ id) => acts.fail(await talk.schedule.change(['absence', 'remove', id]));
+  const remove = async (/** @type {string} */ id) => needs.showNotice(await needs.schedule.change(['absence', 'remove', id]));
   const makeRow = (/** @type {typeof periods[0]} */ { id, period }) =>
     row(
       el('span', {}, period),
@@ -51,8 +53,8 @@ function absencesParts(talk, acts, rooms) {
   return periods.length ? [part('absences', periods, () => section('My absences', '', rowList(periods.map(makeRow))))] : [];
 }
 
-/** The room that the address names comes first, even if it has no schedule yet. @param {Talk} talk @param {Acts} acts @returns {OnCallTab} */
-export function makeScheduleTab(talk, acts) {
+/** The room that the address names comes first, even if it has no schedule yet. @param {Needs} needs @returns {OnCallTab} */
+export function makeScheduleTab(needs) {
   const element = el('div', { className: 'scroller cards' });
   /** @type {Map<string, ReturnType<typeof makeRoomSchedule>>} */
   const cards = new Map();
@@ -63,36 +65,43 @@ export function makeScheduleTab(talk, acts) {
   /** @param {string} room */
   function openSettings(room) {
     settings?.dialog.close();
-    settings = openRoomSettings(talk, acts, room);
+    settings = openRoomSettings(needs, room);
   }
 
   /** @param {string} room */
   function drawCard(room) {
-    const card = cards.get(room) ?? makeRoomSchedule(talk, acts, room, () => openSettings(room));
+    const card = cards.get(room) ?? makeRoomSchedule(needs, room, () => openSettings(room));
+    // The next update asks for what the new card needs.
+    if (!cards.has(room)) needs.changed();
     cards.set(room, card);
     card.draw();
-    return part('room', room, () => card.element);
+    return part(`room ${room}`, room, () => card.element);
   }
 
   const makeButtons = () =>
     el(
       'div',
       { className: 'buttons' },
-      talk.schedule.absences ? button('Add absence', { onclick: () => addAbsence(talk, acts) }) : '',
-      button('Set up your phone', { onclick: () => openPhoneGuide(talk) }),
-      button('Add to my calendar', { onclick: () => showOwnCalendar(talk) }),
-      button('Set up a room', { onclick: () => chooseRoom(talk, acts) }),
+      needs.schedule.absences ? button('Add absence', { onclick: () => addAbsence(needs) }) : '',
+      button('Set up your phone', { onclick: () => needs.phones.openGuide() }),
+      button('Add to my calendar', { onclick: () => showOwnCalendar(needs) }),
+      button('Set up a room', { onclick: () => chooseRoom(needs) }),
     );
 
+  function update() {
+    for (const card of cards.values()) card.update();
+    if (settings?.dialog.open) settings.update();
+  }
+
   function draw() {
-    const rooms = [...new Set([first, ...talk.schedule.inUse.map(([room]) => room)])].filter(Boolean);
-    const note = describeNone(talk, 'None of your rooms has a rotation yet.');
+    const rooms = [...new Set([first, ...needs.schedule.inUse.map(([room]) => room)])].filter(Boolean);
+    const note = describeNone(needs, 'None of your rooms has a rotation yet.');
     drawParts(element, [
-      ...(first ? [] : callableParts(talk, acts)),
+      ...(first ? [] : callableParts(needs)),
       ...(rooms.length ? rooms.map(drawCard) : [part('none', note, () => hint(note))]),
-      ...(first ? callableParts(talk, acts) : []),
-      ...absencesParts(talk, acts, rooms),
-      part('own', Boolean(talk.schedule.absences), makeButtons),
+      ...(first ? callableParts(needs) : []),
+      ...absencesParts(needs, rooms),
+      part('own', Boolean(needs.schedule.absences), makeButtons),
     ]);
     if (settings?.dialog.open) settings.draw();
   }
@@ -100,27 +109,25 @@ export function makeScheduleTab(talk, acts) {
   /** @param {OnCallOptions} options */
   function open({ room = '', opensSettings }) {
     first = room;
-    talk.callable.refresh();
+    needs.callable.refresh();
     cards.clear();
     element.replaceChildren();
     if (opensSettings) openSettings(room);
   }
-  return { element, open, draw, close: () => settings?.dialog.close() };
+  return { element, open, update, draw, close: () => settings?.dialog.close() };
 }
 
-/** @param {Talk} talk @param {Acts} acts @returns {OnCallTab} */
-export function makeHeartbeatTab(talk, acts) {
+/** @param {Needs} needs @returns {OnCallTab} */
+export function makeHeartbeatTab(needs) {
   const element = el('div', { className: 'scroller cards' });
   function draw() {
-    const rooms = talk.schedule.inUse.filter(([, { heartbeats }]) => heartbeats.length);
-    const note = `A heartbeat opens an incident when a scheduled job stops reporting. ${rooms.length ? '' : describeNone(talk, 'Your rooms have none yet.')}`;
+    const rooms = needs.schedule.inUse.filter(([, { heartbeats }]) => heartbeats.length);
+    const note = `A heartbeat opens an incident when a scheduled job stops reporting. ${rooms.length ? '' : describeNone(needs, 'Your rooms have none yet.')}`;
     drawParts(element, [
       ...rooms.map(([room, { heartbeats }]) =>
-        part(room, [heartbeats, new Date().getDate()], () => section(room, '', heartbeatList(talk, acts, room, heartbeats))),
+        part(room, [heartbeats, new Date().getDate()], () => section(room, '', heartbeatList(needs, room, heartbeats))),
       ),
-      part('about', note, () =>
-        section('Watch a job', button('Set up a room', { onclick: () => chooseRoom(talk, acts, true) }), hint(note)),
-      ),
+      part('about', note, () => section('Watch a job', button('Set up a room', { onclick: () => chooseRoom(needs, true) }), hint(note))),
     ]);
   }
   return { element, draw };

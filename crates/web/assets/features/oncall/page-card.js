@@ -6,11 +6,14 @@ import { Alarm } from './alarm.js';
 import { makeCard } from './card.js';
 import { compareUrgency, sortByUrgency } from './titles.js';
 
+/** @import { Needs } from './index.js' */
+/** @import { Incident } from './types.js' */
+
 /** A connection that catches up gets old pages, too. The sound waits this long for the events that follow them. */
 const SOUND_DELAY = 200;
 
-/** `notify` shows a system notification for a page. @param {Talk} talk @param {Acts} acts @param {(pages: Incident[]) => void} notify */
-export function setUpPageCard(talk, acts, notify) {
+/** `notify` shows a system notification for a page. @param {Needs} needs @param {(pages: Incident[]) => void} notify */
+export function setUpPageCard(needs, notify) {
   const alarm = new Alarm();
   /** @type {ReturnType<typeof makeCard> | undefined} */
   let card;
@@ -22,7 +25,7 @@ export function setUpPageCard(talk, acts, notify) {
 
   /** A card stays for as long as it pages, and no more urgent incident does. @param {Incident[]} pages */
   function choose(pages) {
-    const linked = talk.incidents.open.find(({ id }) => id === linkedId);
+    const linked = needs.incidents.open.find(({ id }) => id === linkedId);
     const isShown = linked === card?.incident;
     if (linked?.state === 'triggered' && (isSeeking || isShown)) return linked;
     return pages.find((page) => page === card?.incident && compareUrgency(page, pages[0]) <= 0) ?? pages[0];
@@ -30,7 +33,7 @@ export function setUpPageCard(talk, acts, notify) {
 
   /** @param {boolean} isListShown whether the list of all incidents is shown, which a card would push down */
   function draw(isListShown) {
-    const { incidents } = talk;
+    const { incidents } = needs;
     if (incidents.pages.size) {
       const ids = [...incidents.pages];
       incidents.pages.clear();
@@ -46,11 +49,11 @@ export function setUpPageCard(talk, acts, notify) {
     const hadFocus = $('incidents').contains(document.activeElement);
     $('incidents').hidden = !incident;
     if (incident !== card?.incident) {
-      card = incident && makeCard(talk, acts, incident, { isLinked: true, isLocked: !isSeeking || incident.id !== linkedId });
+      card = incident && makeCard(needs, incident, { isLinked: true, isLocked: !isSeeking || incident.id !== linkedId });
       card?.element.classList.add('incident');
       $('incidentframe').replaceChildren(card?.element ?? '');
       // The focus does not go to the next incident's button, where a repeated key would act on it.
-      if (hadFocus && !isListShown) $(card ? 'incidents' : talk.open ? 'log' : 'me').focus({ preventScroll: true });
+      if (hadFocus && !isListShown) $(card ? 'incidents' : needs.chats.open ? 'log' : 'me').focus({ preventScroll: true });
     }
     if (!card) return;
     if (card.incident.id === linkedId) isSeeking = false;
@@ -62,36 +65,34 @@ export function setUpPageCard(talk, acts, notify) {
 
   /** Alerts for those of these incidents that still page this account. @param {number[]} ids */
   function ring(ids) {
-    const pages = ids.flatMap((id) => talk.incidents.get(id) ?? []).filter((incident) => talk.incidents.isPagingMe(incident));
-    if (!pages.length) return;
+    const pages = ids.flatMap((id) => needs.incidents.get(id) ?? []).filter((incident) => needs.incidents.isPagingMe(incident));
+    if (!pages.length || needs.signal.aborted) return;
     alarm.play();
     notify(sortByUrgency(pages));
     put($('paged'), `You are being paged in ${pages[0].room}.`);
     // Somebody else's incident makes way for the page, and so does a less urgent one.
-    const linked = talk.incidents.get(linkedId);
-    if (!linked || !talk.incidents.isPagingMe(linked) || pages.some((page) => compareUrgency(page, linked) < 0)) seek();
+    const linked = needs.incidents.get(linkedId);
+    if (!linked || !needs.incidents.isPagingMe(linked) || pages.some((page) => compareUrgency(page, linked) < 0)) seek();
   }
 
   /** The address has changed, and may name an incident. */
   function seek(id = 0) {
     linkedId = id;
     isSeeking = id > 0;
-    acts.changed();
+    needs.changed();
   }
 
   for (const type of ['click', 'keydown']) {
-    addEventListener(type, () => (talk.schedule.inUse.length || talk.incidents.unresolved.size) && alarm.unlock());
+    addEventListener(type, () => (needs.schedule.inUse.length || needs.incidents.unresolved.size) && alarm.unlock(), {
+      signal: needs.signal,
+    });
   }
+  needs.signal.addEventListener('abort', () => alarm.stop());
 
   return {
     draw,
     seek,
     isPagingMe: () => isPagingMe,
     shownId: () => card?.incident.id ?? 0,
-    /** Nothing of it is for the next account. */
-    forget() {
-      [card, isPagingMe, linkedId] = [undefined, false, 0];
-      alarm.stop();
-    },
   };
 }

@@ -1,6 +1,8 @@
 // @ts-check
 // The results of pages among the steps of an incident. Pure.
 
+/** @import { Incident, PageResult, Step } from './types.js' */
+
 /** An outcome that this release does not know counts as a failure. @param {PageResult} [result] */
 export const isFailure = (result) => result !== undefined && result.outcome !== 'accepted';
 

@@ -4,48 +4,52 @@
 import { inside } from '../../connection/wire.js';
 import { showForm } from '../../widgets/dialogs.js';
 import { button, el } from '../../widgets/dom.js';
-import { query } from './requests.js';
 import { currentDuty } from './shifts.js';
+import { query } from '../../store/requests.js';
+
+/** @import { Session } from '../../connection/session.js' */
+/** @import { Reply } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
 
 /** A page waits this long to learn who is on call. Then the last known schedule decides. */
 const ANSWER_WITHIN = 2000;
 
-/** Resolves with nothing if no replica answers in time. @param {Talk} talk @param {string} room @returns {Promise<Reply | undefined>} */
-async function askOnCall(talk, room) {
-  if (!talk.isIn || !talk.hasQuorum) return undefined;
-  return Promise.race([query(talk, ['oncall', room]), new Promise((resolve) => setTimeout(resolve, ANSWER_WITHIN))]);
+/** Resolves with nothing if no replica answers in time. @param {Session} session @param {string} room @returns {Promise<Reply | undefined>} */
+async function askOnCall(session, room) {
+  if (!session.isLoggedIn || !session.hasQuorum) return undefined;
+  return Promise.race([query(session, ['oncall', room]), new Promise((resolve) => setTimeout(resolve, ANSWER_WITHIN))]);
 }
 
 /**
  * Finds out what a name is that is none of the account's rooms: a room that takes callers, one that does not, or perhaps no room at all.
- * @param {Talk} talk @param {string} name @returns {Promise<'callable' | 'members only' | 'unknown'>}
+ * @param {Needs} needs @param {string} name @returns {Promise<'callable' | 'members only' | 'unknown'>}
  */
-export async function classifyRoom(talk, name) {
-  const reply = name ? await askOnCall(talk, name) : undefined;
+export async function classifyRoom(needs, name) {
+  const reply = name ? await askOnCall(needs.session, name) : undefined;
   if (reply?.code === 'NOT_A_MEMBER') return 'members only';
   const isAnswered = reply && reply.code !== 'UNREACHABLE';
-  return (isAnswered ? !reply.code : talk.callable.has(name)) ? 'callable' : 'unknown';
+  return (isAnswered ? !reply.code : needs.callable.has(name)) ? 'callable' : 'unknown';
 }
 
-/** Resolves with an empty text if nobody is on call, and with nothing if that is not known. @param {Talk} talk @param {string} room */
-async function findOnCall(talk, room) {
-  const reply = await askOnCall(talk, room);
+/** Resolves with an empty text if nobody is on call, and with nothing if that is not known. @param {Needs} needs @param {string} room */
+async function findOnCall(needs, room) {
+  const reply = await askOnCall(needs.session, room);
   if (reply && !reply.code) return reply.data.find(([word]) => word === 'oncall')?.[1] ?? '';
-  return knownOnCall(talk, room);
+  return knownOnCall(needs, room);
 }
 
-/** @param {Talk} talk @param {string} room */
-export function knownOnCall(talk, room) {
-  const schedule = talk.schedule.rooms.get(room);
+/** @param {Needs} needs @param {string} room */
+export function knownOnCall(needs, room) {
+  const schedule = needs.schedule.rooms.get(room);
   return schedule && currentDuty(schedule, Date.now()).name;
 }
 
-/** Resolves with the room to page, or with an empty text after *Cancel*. @param {Talk} talk @param {string} room @returns {Promise<string>} */
-export async function chooseRoomToPage(talk, room) {
-  if ((await findOnCall(talk, room)) !== '') return room;
-  const others = talk.schedule.candidates.filter((other) => other !== room).sort();
+/** Resolves with the room to page, or with an empty text after *Cancel*. @param {Needs} needs @param {string} room @returns {Promise<string>} */
+export async function chooseRoomToPage(needs, room) {
+  if ((await findOnCall(needs, room)) !== '') return room;
+  const others = needs.schedule.candidates.filter((other) => other !== room).sort();
   const names = await Promise.all(
-    others.map((other) => (talk.schedule.checked.has(other) ? knownOnCall(talk, other) : undefined) ?? findOnCall(talk, other)),
+    others.map((other) => (needs.schedule.checked.has(other) ? knownOnCall(needs, other) : undefined) ?? findOnCall(needs, other)),
   );
   return new Promise((resolve) => {
     const choose = (/** @type {string} */ chosen) => {

@@ -3,24 +3,36 @@
 
 import { describeGap, fetchReach } from '../phones/reach.js';
 import { el, put } from '../../widgets/dom.js';
-import { choice } from './fields.js';
 import { fetchMembers } from './requests.js';
 import { fetchOutlook, findAbsence } from './shifts.js';
 import { describePeriod, named } from './wording.js';
+import { choice } from '../../widgets/forms.js';
+
+/** @import { Needs } from './index.js' */
+/** @import { Absence, Shift } from './types.js' */
 
 /** @typedef {import('../phones/reach.js').Reach} Reach */
 
 /** One request for absences takes at most this many names. */
 const LOOKED_UP_MAX = 100;
 
-/** Fetches a room's members, their absences, and how those in its schedule can be reached. @param {Talk} talk @param {string} room */
-export async function fetchCandidates(talk, room) {
-  const [members, reach, outlook] = await Promise.all([fetchMembers(talk, room), fetchReach(talk, room), fetchOutlook(talk, room)]);
-  const suspended = members.members.filter((name) => talk.people.get(name).isSuspended);
-  return { ...members, suspended, reach, absences: [...(outlook?.absences ?? []), ...(await fetchPresentAbsences(talk, members.members))] };
+/** Fetches a room's members, their absences, and how those in its schedule can be reached. @param {Needs} needs @param {string} room */
+export async function fetchCandidates(needs, room) {
+  const [members, reach, outlook] = await Promise.all([
+    fetchMembers(needs, room),
+    fetchReach(needs.session, room),
+    fetchOutlook(needs.session, room),
+  ]);
+  const suspended = members.members.filter((name) => needs.people.get(name).isSuspended);
+  return {
+    ...members,
+    suspended,
+    reach,
+    absences: [...(outlook?.absences ?? []), ...(await fetchPresentAbsences(needs, members.members))],
+  };
 }
 
-/** The schedule has only the absences of its own people, and any member can cover. @param {Talk} talk @param {string[]} names @returns {Promise<Absence[]>} */
+/** The schedule has only the absences of its own people, and any member can cover. @param {Needs} needs @param {string[]} names @returns {Promise<Absence[]>} */
 async function fetchPresentAbsences({ absences }, names) {
   const asked = names.slice(0, LOOKED_UP_MAX);
   await absences.lookUp(asked);

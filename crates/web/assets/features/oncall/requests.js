@@ -1,10 +1,14 @@
 // @ts-check
 // Sends the on-call requests, and explains their refusals. Pure.
 
-import { listMembers } from '../admin/moderation.js';
 import { inside, sentence } from '../../connection/wire.js';
+import { listMembers } from '../../store/rooms.js';
+import { NO_CONNECTION } from '../../store/requests.js';
 
-export const NO_CONNECTION = 'This is not available until the servers answer.';
+/** @import { Session } from '../../connection/session.js' */
+/** @import { Fields, Reply } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { ActionResult, Outcome } from '../../store/action-types.js' */
 
 /** Returns the last field of a request if it ends a period that begins now. @param {Fields} request */
 function findOpenEnd(request) {
@@ -16,14 +20,14 @@ function findOpenEnd(request) {
 /**
  * Sends a change under an idempotency key. It outlasts a lost connection for a while.
  * The result has a `problem` if the change was refused. `account` is the one that the request names, if any.
- * @param {Talk} talk @param {Fields} request @returns {Promise<{ problem: string, code?: string, fields: string[] }>}
+ * @param {Session} session @param {Fields} request @returns {Promise<{ problem: string, code?: string, fields: string[] }>}
  */
-export function change(talk, request, account = '') {
+export function change(session, request, account = '') {
   return new Promise((resolve) => {
     // With `KEY_REUSED`, an earlier attempt had more of its duration left, and has taken effect.
     const done = (/** @type {Reply} */ { code, reason, fields = [] }) =>
       resolve({ problem: code && code !== 'KEY_REUSED' ? explain(code, reason, account) : '', code, fields });
-    talk.act(request, done, { typedAt: Date.now(), duration: findOpenEnd(request) });
+    session.act(request, done, { typedAt: Date.now(), duration: findOpenEnd(request) });
   });
 }
 
@@ -34,20 +38,10 @@ export const sumUp = (results) => ({
   leftOut: results.flatMap(({ leftOut = [] }) => leftOut),
 });
 
-/** Sends a read, which fails if the connection is lost. @param {Talk} talk @param {Fields} request @returns {Promise<Reply & { problem: string }>} */
-export function query(talk, request) {
-  return new Promise((resolve) => {
-    const lost = () => resolve({ code: 'UNREACHABLE', problem: NO_CONNECTION, data: [] });
-    const done = (/** @type {Reply} */ reply) => resolve({ ...reply, problem: reply.code ? explain(reply.code, reply.reason, '') : '' });
-    if (talk.isIn) talk.ask(request, done, { lost });
-    else lost();
-  });
-}
-
-/** Fails during an outage, so that no form opens long after its button was pressed. @param {Talk} talk @param {string} room */
-export async function fetchMembers(talk, room) {
-  if (!talk.isIn || !talk.hasQuorum) return { owner: '', members: [], problem: NO_CONNECTION };
-  const { owner, others, problem } = await listMembers(talk, room);
+/** Fails during an outage, so that no form opens long after its button was pressed. @param {Needs} needs @param {string} room */
+export async function fetchMembers(needs, room) {
+  if (!needs.session.isServed) return { owner: '', members: [], problem: NO_CONNECTION };
+  const { owner, others, problem } = await listMembers(needs, room);
   return { owner, members: [owner, ...others].filter(Boolean).sort(), problem };
 }
 

@@ -8,12 +8,17 @@ import { makeStormCard } from './storm-card.js';
 import { findStorms } from './storms.js';
 import { summariseNotification, titleOf } from './titles.js';
 
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Item } from '../../store/item-types.js' */
+/** @import { Row } from '../../widgets/dom.js' */
+
 /** The notice that tells the sender of a page that it has failed. */
 const FAILURE_NOTICE = /^The page to \S+ for incident (\d+) failed: /;
 /** A card is taken to have just arrived if its message is this recent. */
 const RECENT = 5000;
 
-/** Returns the titles of the known incidents that a notice names. @param {Talk} talk @param {string} notice @returns {Texts} */
+/** Returns the titles of the known incidents that a notice names. @param {Needs} needs @param {string} notice @returns {Texts} */
 function listTitles({ incidents }, notice) {
   return Object.fromEntries(
     findIncidents(notice).map((id) => {
@@ -23,8 +28,8 @@ function listTitles({ incidents }, notice) {
   );
 }
 
-/** @param {Talk} talk @param {Acts} acts @param {Pane} pane */
-export function setUpRoomCards(talk, acts, pane) {
+/** @param {Needs} needs @param {boolean} isThread */
+export function setUpRoomCards(needs, isThread) {
   /** @type {WeakMap<Row, ReturnType<typeof makeCard>>} */
   const cards = new WeakMap();
   let linkedId = 0;
@@ -36,17 +41,17 @@ export function setUpRoomCards(talk, acts, pane) {
 
   /** @param {Item} item */
   function isAlert({ id, from }) {
-    const incident = talk.incidents.get(id);
-    return Boolean(incident && from !== talk.me && !incident.card?.traits.includes('person'));
+    const incident = needs.incidents.get(id);
+    return Boolean(incident && from !== needs.me && !incident.card?.traits.includes('person'));
   }
 
   /** @param {Row} row @param {number[]} ids */
   function drawStorm(row, ids) {
     const toggle = () => {
-      if (!row.ids?.filter((id) => unfolded.delete(id)).length) unfolded.add(ids[0]);
-      acts.changed();
+      if (!row.item.ids?.filter((id) => unfolded.delete(id)).length) unfolded.add(ids[0]);
+      needs.changed();
     };
-    const card = stormCards.get(row) ?? makeStormCard(talk, toggle);
+    const card = stormCards.get(row) ?? makeStormCard(needs, toggle);
     stormCards.set(row, card);
     card.draw(
       ids,
@@ -85,29 +90,33 @@ export function setUpRoomCards(talk, acts, pane) {
     },
     /** Marks the incidents, and gives the later notifications of their monitors one line each. @param {Item[]} items */
     annotate(items) {
-      const { incidents } = talk;
-      const monitors = new Set(incidents.inRoom(talk.open).map(({ card, steps }) => card?.from ?? steps[0]?.name));
+      const { incidents } = needs;
+      /** @type {Set<string | undefined> | undefined} */
+      let monitors;
       for (const item of items) {
         const original = item.quoted && incidents.get(item.quoted.id);
         if (original && item.quoted) item.quoted = { ...item.quoted, text: titleOf(original) };
-        if (item.from === PAGER) item.titles = listTitles(talk, item.text);
-        item.isIncident = Boolean(item.text && incidents.get(item.id));
-        if (item.isIncident && !pane.isThread && incidents.get(item.id)?.state !== 'resolved') item.replies ??= 0;
+        if (item.from === PAGER) item.titles = listTitles(needs, item.text);
+        const incident = item.text ? incidents.get(item.id) : undefined;
+        item.hasCard = Boolean(incident || item.isStorm);
+        if (incident && !isThread && incident.state !== 'resolved') item.replies ??= 0;
         if (item.isStorm) delete item.replies;
-        if (!item.isIncident && item.text && monitors.has(item.from)) item.gist = summariseNotification(item.text);
+        const gist = !item.hasCard && item.text && summariseNotification(item.text);
+        if (!gist) continue;
+        monitors ??= new Set(incidents.inRoom(needs.chats.open).map(({ card, steps }) => card?.from ?? steps[0]?.name));
+        if (monitors.has(item.from)) item.gist = gist;
       }
     },
 
     /** Returns the card of a row, if it has one. @param {Row} row @param {Item} item */
-    draw(row, { id, ids, isStorm, isIncident, text, time }) {
-      row.ids = ids;
+    draw(row, { id, ids, isStorm, text, time }) {
       if (isStorm && ids) return drawStorm(row, ids);
-      const incident = isIncident && talk.incidents.get(id);
+      const incident = needs.incidents.get(id);
       if (!incident) return undefined;
       const known = cards.get(row);
-      const card = known?.incident === incident ? known : makeCard(talk, acts, incident, { isLocked: Date.now() - time < RECENT });
+      const card = known?.incident === incident ? known : makeCard(needs, incident, { isLocked: Date.now() - time < RECENT });
       cards.set(row, card);
-      card.draw(pane.isThread || id !== talk.threads.log?.root, text);
+      card.draw(isThread || id !== needs.threads.log?.root, text);
       return card.element;
     },
   };

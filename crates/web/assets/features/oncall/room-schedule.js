@@ -7,40 +7,44 @@ import { button, el } from '../../widgets/dom.js';
 import { entriesPart } from './entries.js';
 import { makeSkippedWarning } from './escalation-form.js';
 import { addOverride } from './override-forms.js';
-import { NO_CONNECTION, fetchMembers } from './requests.js';
+import { fetchMembers } from './requests.js';
 import { editRotation } from './rotation-form.js';
-import { drawParts, hint, part } from './sections.js';
+import { drawParts, hint, part } from '../../widgets/sections.js';
 import { hasShifts, isOnDutySoon } from './shifts.js';
 import { setUpTimeline } from './timeline.js';
-import { describeAge, describeHold, describeOnCall, named } from './wording.js';
+import { describeHold, describeOnCall, named } from './wording.js';
+import { describeAge } from '../../store/dates.js';
+import { NO_CONNECTION } from '../../store/requests.js';
 
-/** Says why a room's schedule is not known. @param {Talk} talk @param {string} room */
-function describeMissing({ chats, isIn, hasQuorum }, room) {
+/** @import { Needs } from './index.js' */
+/** @import { RoomSchedule } from './types.js' */
+
+/** Says why a room's schedule is not known. @param {Needs} needs @param {string} room */
+function describeMissing({ chats, session }, room) {
   if (chats.isListed && !chats.get(room)) return sentence('NOT_A_MEMBER');
-  return isIn && hasQuorum ? 'Loading…' : NO_CONNECTION;
+  return session.isServed ? 'Loading…' : NO_CONNECTION;
 }
 
-/** @param {Talk} talk @param {Acts} acts @param {string} room @param {() => void} openSettings */
-export function makeRoomSchedule(talk, acts, room, openSettings) {
+/** @param {Needs} needs @param {string} room @param {() => void} openSettings */
+export function makeRoomSchedule(needs, room, openSettings) {
   const settings = button('Settings', { ariaLabel: `Settings of ${room}`, ariaHasPopup: 'dialog', onclick: openSettings });
   const body = el('div');
   const head = el('div', { className: 'setting' }, el('h3', { dir: 'auto' }, room), settings);
   const element = el('section', { className: 'room-schedule', ariaLabel: `On call in ${room}` }, head, body);
-  const timelinePart = setUpTimeline(talk, acts, room);
+  const timelinePart = setUpTimeline(needs, room);
   /** It is asked for only in a room without a rotation. @type {string | undefined} */
   let owner;
 
   async function fetchOwner() {
     owner = '';
-    ({ owner } = await fetchMembers(talk, room));
-    acts.changed();
+    ({ owner } = await fetchMembers(needs, room));
+    needs.changed();
   }
 
   /** @param {boolean} hasTimeline */
   function makeOffer(hasTimeline) {
-    const rotation =
-      owner === talk.me ? button('Set up a rotation', { className: 'main', onclick: () => editRotation(talk, acts, room) }) : '';
-    const override = hasTimeline ? '' : button('Add override', { onclick: () => addOverride(talk, acts, room) });
+    const rotation = owner === needs.me ? button('Set up a rotation', { className: 'main', onclick: () => editRotation(needs, room) }) : '';
+    const override = hasTimeline ? '' : button('Add override', { onclick: () => addOverride(needs, room) });
     const note = owner && !rotation ? hint(`Only the owner of the room, ${named(owner)}, can set up a rotation.`) : '';
     return el('div', {}, note, el('div', { className: 'buttons' }, rotation, override));
   }
@@ -49,30 +53,34 @@ export function makeRoomSchedule(talk, acts, room, openSettings) {
   function listParts(schedule, now) {
     const duty = describeOnCall(schedule, now) || 'Nobody is on call, so an incident pages everyone in this room.';
     const cautions = [
-      talk.incidents.isCurrent ? '' : `This is the schedule as of ${describeAge(talk.savedOnCall.currentAt, now)}.`,
+      needs.incidents.isCurrent ? '' : `This is the schedule as of ${describeAge(needs.savedOnCall.currentAt, now)}.`,
       describeHold(schedule, now),
       warnAboutRoom(schedule.reach),
       warnAboutPeople(schedule.reach, (name) => isOnDutySoon(schedule, name, now)),
     ];
-    if (!schedule.names.length && owner === undefined && talk.isIn && talk.hasQuorum) fetchOwner();
+
     const { escalation, order, skipped = [] } = schedule;
     const paged = escalation && order.length > 2 ? `Paging order: ${order.map(({ name }) => named(name)).join(', ')}` : '';
     return [
       part('duty', duty, () => hint(duty)),
       ...(paged ? [part('order', paged, () => hint(paged))] : []),
-      ...(skipped.length ? [part('skipped', [skipped, talk.people.version], () => makeSkippedWarning(talk, acts, room, skipped))] : []),
+      ...(skipped.length ? [part('skipped', [skipped, needs.people.names], () => makeSkippedWarning(needs, room, skipped))] : []),
       ...cautions.filter(Boolean).map((text) => part('caution', text, () => el('p', { className: 'caution' }, text))),
       ...(schedule.names.length ? [] : [part('offer', [owner, hasShifts(schedule)], () => makeOffer(hasShifts(schedule)))]),
       ...(hasShifts(schedule) ? [timelinePart(schedule, now)] : []),
-      entriesPart(talk, acts, room, schedule),
+      entriesPart(needs, room, schedule),
     ];
   }
 
+  function update() {
+    if (needs.schedule.rooms.get(room)?.names.length === 0 && owner === undefined && needs.session.isServed) fetchOwner();
+  }
+
   function draw() {
-    const schedule = talk.schedule.rooms.get(room);
-    const missing = describeMissing(talk, room);
+    const schedule = needs.schedule.rooms.get(room);
+    const missing = describeMissing(needs, room);
     settings.hidden = !schedule;
     drawParts(body, schedule ? listParts(schedule, Date.now()) : [part('notice', missing, () => hint(missing))]);
   }
-  return { element, draw };
+  return { element, update, draw };
 }

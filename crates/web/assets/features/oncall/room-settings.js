@@ -1,8 +1,6 @@
 // @ts-check
 // The dialog with a room's on-call settings: its rotation, escalation, paging order, holds, callers, monitors and calendar.
 
-import { openAddIntegration, openIntegrations } from '../integrations/dialog.js';
-import { openPhoneGuide } from '../phones/guide.js';
 import { describeGap, describeTested } from '../phones/reach.js';
 import { showDialog } from '../../widgets/dialogs.js';
 import { button, el } from '../../widgets/dom.js';
@@ -12,47 +10,43 @@ import { describeEscalation } from './escalation.js';
 import { editHours, editMaintenance, planMaintenance } from './hold-forms.js';
 import { fetchMembers } from './requests.js';
 import { editRotation } from './rotation-form.js';
-import { drawParts, hint, part, person, removeButton, row, rowList, section } from './sections.js';
+import { drawParts, hint, part, person, removeButton, row, rowList, section } from '../../widgets/sections.js';
 import { hasShifts } from './shifts.js';
-import {
-  describeAbsence,
-  describeHours,
-  describePeriod,
-  describeShift,
-  formatDuration,
-  formatShortTime,
-  named,
-  splitStart,
-} from './wording.js';
+import { describeAbsence, describeHours, describePeriod, describeShift, named, splitStart } from './wording.js';
+import { formatDuration, formatShortTime } from '../../store/dates.js';
+
+/** @import { Fields } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { RoomSchedule } from './types.js' */
 
 /** @param {string} text */
 const address = (text) => el('code', { className: 'address' }, text);
 /** @param {(Node | string)[]} buttons */
 const group = (...buttons) => el('div', { className: 'buttons' }, ...buttons);
 
-/** Opens the dialog, and returns it with the function that draws it. @param {Talk} talk @param {Acts} acts @param {string} room */
-export function openRoomSettings(talk, acts, room) {
+/** Opens the dialog, and returns it with the function that draws it. @param {Needs} needs @param {string} room */
+export function openRoomSettings(needs, room) {
   const body = el('div');
   const dialog = showDialog('oncall room-schedule', `On-call settings of ${room}`, body);
   let owner = '';
   let isOwnerAsked = false;
 
   /** @param {Fields} request */
-  const change = async (request) => acts.fail(await talk.schedule.change(request));
-  const mayAddKeys = () => owner === talk.me || talk.profile.isAdmin;
+  const change = async (request) => needs.showNotice(await needs.schedule.change(request));
+  const mayAddKeys = () => owner === needs.me || needs.profile.isAdmin;
 
   async function fetchOwner() {
     isOwnerAsked = true;
-    ({ owner } = await fetchMembers(talk, room));
-    acts.changed();
+    ({ owner } = await fetchMembers(needs, room));
+    needs.changed();
   }
 
   async function sendTestPage() {
-    const { problem, id } = await talk.incidents.sendTestPage(room);
-    if (problem) return acts.fail(problem);
+    const { problem, id } = await needs.incidents.sendTestPage(room);
+    if (problem) return needs.showNotice(problem);
     if (!dialog.open) return;
     dialog.close();
-    acts.go(room, id);
+    needs.go(room, id);
   }
 
   /** @param {RoomSchedule} schedule */
@@ -63,7 +57,11 @@ export function openRoomSettings(talk, acts, room) {
       const absence = outlook?.absences.find((one) => one.name === name && one.from <= now);
       const warnings = [describeAbsence(absence?.until ?? 0, now), reach && describeGap(reach, name)];
       const detail = [['On call', 'Backup'][place], tested && `Tested: ${tested}`].filter(Boolean).join(' · ');
-      return row(person(talk, name), detail, ...warnings.map((warning) => (warning ? el('small', { className: 'warning' }, warning) : '')));
+      return row(
+        person(needs, name),
+        detail,
+        ...warnings.map((warning) => (warning ? el('small', { className: 'warning' }, warning) : '')),
+      );
     });
     return section(
       'Paging order',
@@ -72,7 +70,7 @@ export function openRoomSettings(talk, acts, room) {
       reach?.isListed && reach.services.includes('command')
         ? hint('Pages also run the operator’s command, which may reach people in other ways.')
         : '',
-      group(button('Set up your phone', { onclick: () => openPhoneGuide(talk) }), button('Test page', { onclick: sendTestPage })),
+      group(button('Set up your phone', { onclick: () => needs.phones.openGuide() }), button('Test page', { onclick: sendTestPage })),
     );
   }
 
@@ -80,7 +78,7 @@ export function openRoomSettings(talk, acts, room) {
   function makeSettings({ names, shift, start, escalate, ackTimeout }) {
     const action = button(names.length ? 'Edit rotation' : 'Set up a rotation', {
       className: names.length ? '' : 'main',
-      onclick: () => editRotation(talk, acts, room),
+      onclick: () => editRotation(needs, room),
     });
     const { local, zone } = splitStart(start);
     const facts = [
@@ -95,9 +93,9 @@ export function openRoomSettings(talk, acts, room) {
     ];
     return section(
       'Rotation',
-      owner === talk.me ? action : '',
+      owner === needs.me ? action : '',
       el('dl', {}, ...facts.flatMap(([term, value]) => [el('dt', {}, term), el('dd', {}, value)])),
-      owner && owner !== talk.me
+      owner && owner !== needs.me
         ? hint(`Only the owner of the room, ${named(owner)}, can change these, the escalation, the paging hours and who may page.`)
         : '',
     );
@@ -106,24 +104,24 @@ export function openRoomSettings(talk, acts, room) {
   /** @param {RoomSchedule} schedule */
   function makeEscalation({ escalation, skipped = [] }) {
     const label = escalation ? 'Edit' : 'Set';
-    const edit = button(label, { ariaLabel: `${label} escalation`, onclick: () => editEscalation(talk, acts, room) });
-    const offer = owner === talk.me && !escalation ? ' A lead, a manager or another team can come in between.' : '';
+    const edit = button(label, { ariaLabel: `${label} escalation`, onclick: () => editEscalation(needs, room) });
+    const offer = owner === needs.me && !escalation ? ' A lead, a manager or another team can come in between.' : '';
     return section(
       'Escalation',
-      owner === talk.me ? edit : '',
+      owner === needs.me ? edit : '',
       hint(`${describeEscalation(escalation)}${offer}`),
-      skipped.length ? makeSkippedWarning(talk, acts, room, skipped) : '',
+      skipped.length ? makeSkippedWarning(needs, room, skipped) : '',
     );
   }
 
   /** @param {RoomSchedule} schedule */
   function makeMaintenance({ maintenance, outlook }) {
-    const onclick = () => editMaintenance(talk, room, Boolean(maintenance));
+    const onclick = () => editMaintenance(needs, room, Boolean(maintenance));
     const end = button('End', { ariaLabel: 'End maintenance', onclick: () => change(['maintenance', room, 0]) });
     const actions = maintenance
       ? [button('Change', { ariaLabel: 'Change maintenance', onclick }), end]
       : [button('Start', { ariaLabel: 'Start maintenance', onclick })];
-    const plan = group(button('Plan maintenance', { onclick: () => planMaintenance(talk, room) }));
+    const plan = group(button('Plan maintenance', { onclick: () => planMaintenance(needs, room) }));
     const rows = (outlook?.planned ?? []).map((one) => {
       const period = describePeriod(one, Date.now());
       const cancel = () => change(['maintenance', room, new Date(one.from).toISOString(), 0]);
@@ -139,19 +137,19 @@ export function openRoomSettings(talk, acts, room) {
   function makeHours({ hours, holdsOnlyWarnings }) {
     const edit = button(hours ? 'Edit' : 'Set', {
       ariaLabel: `${hours ? 'Edit' : 'Set'} paging hours`,
-      onclick: () => editHours(talk, room, hours, holdsOnlyWarnings),
+      onclick: () => editHours(needs, room, hours, holdsOnlyWarnings),
     });
     const remove = hours && button('Remove', { ariaLabel: 'Remove paging hours', onclick: () => change(['set', room, 'hours', '']) });
     return section(
       'Paging hours',
-      owner === talk.me ? group(edit, remove) : '',
+      owner === needs.me ? group(edit, remove) : '',
       hint(hours ? describeHours(hours) : 'Incidents page around the clock.'),
       hours && holdsOnlyWarnings ? hint('Only warnings wait for these hours.') : '',
     );
   }
 
   /** @param {string} label @param {string} [kind] */
-  const integrationButton = (label, kind) => (mayAddKeys() ? button(label, { onclick: () => openAddIntegration(talk, room, kind) }) : '');
+  const integrationButton = (label, kind) => (mayAddKeys() ? button(label, { onclick: () => needs.integrations.openAdd(room, kind) }) : '');
 
   function makeMonitors() {
     const about = 'Alertmanager, Grafana, Uptime Kuma or a script can page this room.';
@@ -163,7 +161,7 @@ export function openRoomSettings(talk, acts, room) {
       group(
         integrationButton('Add an integration'),
         integrationButton('Watch a job', 'cron'),
-        button('Show keys', { onclick: () => openIntegrations(talk, room) }),
+        button('Show keys', { onclick: () => needs.integrations.openList(room) }),
       ),
     );
   }
@@ -181,28 +179,32 @@ export function openRoomSettings(talk, acts, room) {
   /** @param {RoomSchedule} schedule */
   function listParts(schedule) {
     const { order, names, shift, start, escalate, ackTimeout, escalation, skipped, takesCallers = false } = schedule;
-    const { version } = talk.people;
-    const callers = { takesCallers, isOwner: owner === talk.me };
+    const { names: displayNames } = needs.people;
+    const callers = { takesCallers, isOwner: owner === needs.me };
     return [
-      part('settings', [names, shift, start, escalate, ackTimeout, owner, version], () => makeSettings(schedule)),
+      part('settings', [names, shift, start, escalate, ackTimeout, owner, displayNames], () => makeSettings(schedule)),
       ...(hasShifts(schedule) || escalation
-        ? [part('escalation', [escalation, skipped, owner, version], () => makeEscalation(schedule))]
+        ? [part('escalation', [escalation, skipped, owner, displayNames], () => makeEscalation(schedule))]
         : []),
-      part('order', [order, version, schedule.reach, schedule.outlook?.absences], () => makeOrder(schedule)),
-      part('maintenance', [schedule.maintenance, schedule.outlook?.planned, version], () => makeMaintenance(schedule)),
+      part('order', [order, displayNames, schedule.reach, schedule.outlook?.absences], () => makeOrder(schedule)),
+      part('maintenance', [schedule.maintenance, schedule.outlook?.planned, displayNames], () => makeMaintenance(schedule)),
       part('hours', [schedule.hours, schedule.holdsOnlyWarnings, owner], () => makeHours(schedule)),
-      part('callers', callers, () => makeCallersSetting(talk, acts, room, callers)),
+      part('callers', callers, () => makeCallersSetting(needs, room, callers)),
       part('monitors', mayAddKeys(), makeMonitors),
       ...(hasShifts(schedule) ? [part('calendar', mayAddKeys(), makeCalendar)] : []),
     ];
   }
 
-  function draw() {
-    if (!talk.isIn || !talk.hasQuorum) isOwnerAsked = false;
+  function update() {
+    if (!needs.session.isServed) isOwnerAsked = false;
     else if (!isOwnerAsked) fetchOwner();
-    const schedule = talk.schedule.rooms.get(room);
+  }
+
+  function draw() {
+    const schedule = needs.schedule.rooms.get(room);
     drawParts(body, schedule ? listParts(schedule) : [part('notice', '', () => hint('Loading…'))]);
   }
+  update();
   draw();
-  return { dialog, draw };
+  return { dialog, update, draw };
 }

@@ -2,16 +2,21 @@
 // The dialog that edits a room's rotation. It lists the people in today's order, and previews the shifts before they are saved.
 
 import { el, put } from '../../widgets/dom.js';
-import { labelControl } from '../../widgets/forms.js';
+import { labelControl, pair, showSavingForm } from '../../widgets/forms.js';
 import { describeEscalation } from './escalation.js';
-import { daysField, durationField, pair, showSavingForm, zoneChoice } from './fields.js';
+import { daysField, durationField, zoneChoice } from './fields.js';
 import { orderField } from './order-field.js';
 import { fetchCandidates, labelPerson } from './person-choice.js';
-import { NO_CONNECTION } from './requests.js';
-import { hint, person, row, rowList } from './sections.js';
+import { hint, person, row, rowList } from '../../widgets/sections.js';
 import { fetchEntries, fetchSchedule, fetchShifts } from './shifts.js';
-import { describeEntry, describeHandover, describePeriod, named, splitStart, toLocalInput } from './wording.js';
+import { describeEntry, describeHandover, describePeriod, named, splitStart } from './wording.js';
 import { WORKING_DAYS, printDailyShift, splitShift, warnAboutWeekend } from './working-days.js';
+import { toLocalInput } from '../../store/dates.js';
+import { NO_CONNECTION } from '../../store/requests.js';
+
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { RoomSchedule, Timing } from './types.js' */
 
 /** The preview has one round and one more shift, within these limits. */
 const PREVIEW_MIN = 4;
@@ -37,12 +42,12 @@ function peopleField(names, members, label, { escalation }, changed) {
   );
 }
 
-/** Asks what an unsaved rotation would change. Without one, it tells the shifts as they are. @param {Talk} talk @param {string} room @param {string[]} [unsaved] */
-async function fetchPreview(talk, room, unsaved) {
+/** Asks what an unsaved rotation would change. Without one, it tells the shifts as they are. @param {Needs} needs @param {string} room @param {string[]} [unsaved] */
+async function fetchPreview(needs, room, unsaved) {
   const count = Math.min(Math.max((unsaved?.[0].split(',').length ?? 0) + 1, PREVIEW_MIN), PREVIEW_MAX);
   const [before, after = before] = await Promise.all([
-    fetchShifts(talk, room, count),
-    unsaved?.[0] ? fetchShifts(talk, room, count, unsaved) : undefined,
+    fetchShifts(needs.session, room, count),
+    unsaved?.[0] ? fetchShifts(needs.session, room, count, unsaved) : undefined,
   ]);
   const problem = before.problem || after.problem;
   if (problem) return { ...after, problem, verdict: problem, isHandover: false };
@@ -92,8 +97,8 @@ function timingFields(initial) {
   };
 }
 
-/** `turns` is today's order. @param {Talk} talk @param {string} room @param {RoomSchedule} schedule @param {{ names: string[], members: string[], reach?: import('../phones/reach.js').Reach, turns: string[] }} people @param {Timing} [proposed] */
-function showRotationForm(talk, room, schedule, { names, members, reach, turns }, proposed) {
+/** `turns` is today's order. @param {Needs} needs @param {string} room @param {RoomSchedule} schedule @param {{ names: string[], members: string[], reach?: import('../phones/reach.js').Reach, turns: string[] }} people @param {Timing} [proposed] */
+function showRotationForm(needs, room, schedule, { names, members, reach, turns }, proposed) {
   const current = timingFields({ shift: schedule.names.length ? schedule.shift : '1w', start: schedule.start });
   const timing = proposed ? timingFields({ shift: proposed.shift, start: proposed.start || schedule.start }) : current;
   const escalate = durationField('Page the next person after', ['1m', '2m', '5m', '10m', '15m', '30m'], schedule.escalate);
@@ -114,8 +119,8 @@ function showRotationForm(talk, room, schedule, { names, members, reach, turns }
     if (!timing.isComplete()) return undefined;
     put(weekend, warnAboutWeekend(timing.readShift(), names.length));
     const own = ++previews;
-    const result = await fetchPreview(talk, room, readUnsaved());
-    const entries = (await fetchEntries(talk, room, result.rotation))?.filter(({ isOutdated }) => isOutdated) ?? [];
+    const result = await fetchPreview(needs, room, readUnsaved());
+    const entries = (await fetchEntries(needs.session, room, result.rotation))?.filter(({ isOutdated }) => isOutdated) ?? [];
     if (own !== previews) return result;
     const list = entries.map((entry) => describeEntry(entry, Date.now())).join(', ');
     put(
@@ -125,7 +130,7 @@ function showRotationForm(talk, room, schedule, { names, members, reach, turns }
     );
     put(verdict, result.verdict);
     verdict.classList.toggle('caution', result.isHandover || Boolean(result.problem));
-    shifts.replaceChildren(...result.shifts.map((shift) => row(person(talk, shift.name), describePeriod(shift, Date.now()))));
+    shifts.replaceChildren(...result.shifts.map((shift) => row(person(needs, shift.name), describePeriod(shift, Date.now()))));
     put(submit, result.isHandover ? 'Save and hand over' : 'Save');
     return result;
   }
@@ -142,14 +147,14 @@ function showRotationForm(talk, room, schedule, { names, members, reach, turns }
       return 'Not saved yet, because this changes who is on call now. Check the preview, and save again.';
     if (outdated.textContent && outdated.textContent !== warned)
       return 'Not saved yet, because this outdates an entry. Check the preview, and save again.';
-    const problem = await talk.schedule.change(['set', room, 'rotation', ...(result?.rotation ?? unsaved)]);
+    const problem = await needs.schedule.change(['set', room, 'rotation', ...(result?.rotation ?? unsaved)]);
     if (!problem) saved.rotation = unsaved.join('|');
     return problem;
   }
 
   /** @param {string} setting @param {string} value */
   async function saveSetting(setting, value) {
-    const problem = value === saved[setting] ? '' : await talk.schedule.change(['set', room, setting, value]);
+    const problem = value === saved[setting] ? '' : await needs.schedule.change(['set', room, setting, value]);
     if (!problem) saved[setting] = value;
     return problem;
   }
@@ -177,16 +182,16 @@ function showRotationForm(talk, room, schedule, { names, members, reach, turns }
   preview();
 }
 
-/** `proposed` replaces today's order in the form, and `timing` the room's. @param {Talk} talk @param {Acts} acts @param {string} room @param {string[]} proposed @param {Timing} [timing] */
-export async function editRotation(talk, acts, room, proposed = [], timing = undefined) {
+/** `proposed` replaces today's order in the form, and `timing` the room's. @param {Needs} needs @param {string} room @param {string[]} proposed @param {Timing} [timing] */
+export async function editRotation(needs, room, proposed = [], timing = undefined) {
   const [today, schedule, { members, owner, problem, reach }] = await Promise.all([
-    fetchShifts(talk, room, 1),
-    fetchSchedule(talk, room, Date.now()),
-    fetchCandidates(talk, room),
+    fetchShifts(needs.session, room, 1),
+    fetchSchedule(needs.session, room, Date.now()),
+    fetchCandidates(needs, room),
   ]);
-  if (problem || today.problem || !schedule) return acts.fail(problem || today.problem || NO_CONNECTION);
-  if (owner !== talk.me) return acts.fail(`Only the owner of the room, ${named(owner)}, can change its rotation.`);
+  if (problem || today.problem || !schedule) return needs.showNotice(problem || today.problem || NO_CONNECTION);
+  if (owner !== needs.me) return needs.showNotice(`Only the owner of the room, ${named(owner)}, can change its rotation.`);
   const { turns } = today;
-  const names = [proposed, turns].find(({ length }) => length) ?? [talk.me];
-  showRotationForm(talk, room, schedule, { names: [...new Set(names)], members, reach, turns }, timing);
+  const names = [proposed, turns].find(({ length }) => length) ?? [needs.me];
+  showRotationForm(needs, room, schedule, { names: [...new Set(names)], members, reach, turns }, timing);
 }

@@ -2,6 +2,11 @@
 // The copy of the unresolved incidents, the schedules and the rooms that take callers in the browser's storage, which is shown until a
 // replica answers. Pure.
 
+import { hasChanged } from '../../store/inputs.js';
+
+/** @import { Needs } from './index.js' */
+/** @import { Card } from './types.js' */
+
 export const SAVED_ON_CALL = 'oncall';
 /** A change is saved after this time at the latest. Without a change, the copy's time is renewed at the longer interval. */
 const SAVE_EVERY = 1000;
@@ -28,37 +33,38 @@ export class SavedOnCall {
   /** The last time at which the incidents were known to be those of the cluster, or 0. */
   currentAt = 0;
   savedAt = 0;
-  savedVersion = 0;
 
-  /** @param {Talk} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Needs} needs */
+  constructor(needs) {
+    this.needs = needs;
   }
 
   /** Loads the copy. */
   restore() {
-    const { keep, incidents, schedule, callable } = this.talk;
+    const { keep, incidents, schedule, callable } = this.needs;
     const copy = JSON.parse(JSON.stringify(keep.get(SAVED_ON_CALL, {})), reviveInfinity);
     this.currentAt = this.savedAt = copy.currentAt ?? 0;
     for (const saved of copy.incidents ?? []) Object.assign(incidents.meet(saved.id, saved.room), saved, { text: shorten(saved.text) });
     schedule.rooms = new Map(copy.rooms);
     callable.rooms = copy.callable ?? [];
+    for (const room of [...schedule.rooms.keys(), ...incidents.open.map((incident) => incident.room)]) this.needs.chats.meet(room);
   }
 
   /** Saves the copy if that is due. @param {number} now the wall clock */
   update(now) {
-    const { incidents, schedule, callable } = this.talk;
+    const { incidents, schedule, callable } = this.needs;
     if (incidents.isCurrent) this.currentAt = now;
-    const isChanged = this.savedVersion !== incidents.version + schedule.version + callable.version;
-    if (Math.abs(now - this.savedAt) >= (isChanged ? SAVE_EVERY : STAMP_EVERY)) this.save(now);
+    const age = Math.abs(now - this.savedAt);
+    if (age < SAVE_EVERY || !incidents.isListed) return;
+    if (hasChanged(this, [incidents.open, schedule.rooms, callable.rooms]) || age >= STAMP_EVERY) this.save(now);
   }
 
   /** @param {number} now */
   save(now) {
-    const { keep, me, incidents, schedule, callable } = this.talk;
+    const { keep, me, incidents, schedule, callable } = this.needs;
     if (!incidents.isListed || keep.get('name') !== me) return;
     this.savedAt = now;
-    this.savedVersion = incidents.version + schedule.version + callable.version;
+
     // Another tab may still have a connection.
     if (!incidents.isCurrent && keep.get(SAVED_ON_CALL)?.currentAt > this.currentAt) return;
     const open = incidents.open.slice(-INCIDENTS_MAX).map(({ id, room, state, name, text, severity, result, expiresAt, card }) => ({

@@ -6,6 +6,10 @@ import { fetchReach, hasNoTestedPhone, lacksPhone } from '../phones/reach.js';
 import { change } from './requests.js';
 import { fetchAbsences, fetchEntries, fetchHeartbeats, fetchOutlook, fetchSchedule, hasShifts, isInUse, listScheduled } from './shifts.js';
 
+/** @import { Fields, Line, Reply } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Absence, RoomSchedule } from './types.js' */
+
 /** If this device's clock is ahead, the next change is asked for again, less often the longer it seems overdue. */
 const ASK_AGAIN_MIN = 2000;
 const ASK_AGAIN_MAX = 60_000;
@@ -40,17 +44,15 @@ export class Schedule {
   isFetching = false;
   /** When the last fetch began. */
   fetchedAt = 0;
-  /** Grows with every change. */
-  version = 0;
 
-  /** @param {Talk} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Needs} needs */
+  constructor(needs) {
+    this.needs = needs;
   }
 
   /** What is known about the open room. */
   get current() {
-    return this.rooms.get(this.talk.open);
+    return this.rooms.get(this.needs.chats.open);
   }
 
   /** The rooms that use on-call, by name. */
@@ -60,7 +62,7 @@ export class Schedule {
 
   /** All rooms of the account. */
   get joined() {
-    return [...this.talk.chats.listed].filter((name) => name.startsWith('#'));
+    return [...this.needs.chats.listed].filter((name) => name.startsWith('#'));
   }
 
   /** The account's rooms that may use on-call. */
@@ -88,8 +90,8 @@ export class Schedule {
         for (const [, room] of data) this.#paging.add(room);
         resolve();
       };
-      this.#isListing = this.talk.isIn;
-      if (this.talk.isIn) this.talk.ask(['schedule', 'rooms'], done, { isOnce: true, lost: resolve });
+      this.#isListing = this.needs.session.isLoggedIn;
+      if (this.needs.session.isLoggedIn) this.needs.session.ask(['schedule', 'rooms'], done, { isOnce: true, lost: resolve });
       else resolve();
     });
     return this.#listing;
@@ -124,7 +126,7 @@ export class Schedule {
   onMessage({ from, to }) {
     if (from !== PAGER) return;
     this.invalidate(to);
-    this.talk.absences.expire();
+    this.needs.absences.expire();
   }
 
   /** Whether an account is in the open room's schedule. @param {string} name */
@@ -152,13 +154,13 @@ export class Schedule {
 
   /** Drops the rooms that the account has left, and fetches the next ones that may have changed. @param {number} now the wall clock */
   update(now) {
-    const { isIn, chats } = this.talk;
-    if (!isIn || !chats.isListed || this.isFetching) return;
+    const { chats } = this.needs;
+    const { isLoggedIn } = this.needs.session;
+    if (!isLoggedIn || !chats.isListed || this.isFetching) return;
     for (const room of this.rooms.keys()) {
       if (chats.get(room)) continue;
       this.rooms.delete(room);
       this.checked.delete(room);
-      this.version++;
     }
     this.fetchedAt ||= now;
     const isRested = Math.abs(now - this.fetchedAt) >= BACKGROUND_PAUSE;
@@ -173,19 +175,19 @@ export class Schedule {
     Object.assign(this, { isFetching: true, fetchedAt: now });
     await Promise.all(rooms.map((room) => this.fetch(room, now)));
     this.isFetching = false;
-    this.talk.shell.changed();
+    this.needs.changed();
   }
 
   /** @param {number} now */
   async fetchAbsences(now) {
     this.absencesCheckedAt = now;
-    this.absences = (await fetchAbsences(this.talk)) ?? this.absences;
-    this.talk.shell.changed();
+    this.absences = (await fetchAbsences(this.needs.session)) ?? this.absences;
+    this.needs.changed();
   }
 
   /** Lists the rooms that are due, the most urgent first. @param {number} now @param {boolean} isRested */
   chooseRooms(now, isRested) {
-    const { talk, shownRoom, isViewOpen } = this;
+    const { needs, shownRoom, isViewOpen } = this;
     const ageOf = (/** @type {string} */ room) => Math.abs(now - (this.checked.get(room) ?? Infinity));
     const isDue = (/** @type {string} */ room) => {
       const overdue = now - (this.rooms.get(room)?.nextChange ?? Infinity);
@@ -193,30 +195,30 @@ export class Schedule {
     };
     const inUse = this.inUse.map(([room]) => room);
     const others = (isViewOpen || isRested) && !this.#isListing ? this.candidates : [];
-    const wanted = new Set([shownRoom, talk.open, ...inUse, ...others]);
-    const due = [...wanted].filter((room) => room.startsWith('#') && talk.chats.get(room) && isDue(room));
+    const wanted = new Set([shownRoom, needs.chats.open, ...inUse, ...others]);
+    const due = [...wanted].filter((room) => room.startsWith('#') && needs.chats.get(room) && isDue(room));
     if (due.length || !isRested) return due;
     const listed = [...this.rooms].filter(([, { reach }]) => reach?.isListed).map(([room]) => room);
     const shown = isViewOpen
-      ? [shownRoom, ...inUse, ...listed].filter((room) => talk.chats.get(room))
+      ? [shownRoom, ...inUse, ...listed].filter((room) => needs.chats.get(room))
       : hasNoTestedPhone(this.current?.reach)
-        ? [talk.open]
+        ? [needs.chats.open]
         : [];
-    shown.push(...inUse.filter((room) => lacksPhone(this.rooms.get(room)?.reach, talk.me)));
+    shown.push(...inUse.filter((room) => lacksPhone(this.rooms.get(room)?.reach, needs.me)));
     return [...new Set(shown)].sort((a, b) => ageOf(b) - ageOf(a)).filter((room) => ageOf(room) >= SHOWN_FRESH);
   }
 
   /** @param {string} room @param {number} now */
   async fetch(room, now) {
-    const { talk } = this;
+    const { needs } = this;
     this.checked.set(room, now);
     const isShown = this.isViewOpen;
     const [schedule, heartbeats, reach, outlook, entries] = await Promise.all([
-      fetchSchedule(talk, room, now, isShown),
-      isShown ? fetchHeartbeats(talk, room) : undefined,
-      isShown ? fetchReach(talk, room) : undefined,
-      isShown ? fetchOutlook(talk, room) : undefined,
-      isShown ? fetchEntries(talk, room) : undefined,
+      fetchSchedule(needs.session, room, now, isShown),
+      isShown ? fetchHeartbeats(needs.session, room) : undefined,
+      isShown ? fetchReach(needs.session, room) : undefined,
+      isShown ? fetchOutlook(needs.session, room) : undefined,
+      isShown ? fetchEntries(needs.session, room) : undefined,
     ]);
     const known = this.rooms.get(room);
     if (schedule)
@@ -227,32 +229,30 @@ export class Schedule {
         outlook: outlook ?? known?.outlook,
         entries: entries ?? known?.entries,
       });
-    this.version++;
-    talk.shell.changed();
-    if (!isShown && schedule?.order.some(({ name }) => room === talk.open || name === talk.me)) this.updateReach(room);
+    needs.changed();
+    if (!isShown && schedule?.order.some(({ name }) => room === needs.chats.open || name === needs.me)) this.updateReach(room);
   }
 
   /** The bar above the open room warns of untested phones, but its schedule must not wait for that. @param {string} room */
   async updateReach(room) {
-    const reach = await fetchReach(this.talk, room);
+    const reach = await fetchReach(this.needs.session, room);
     const known = this.rooms.get(room);
     if (!reach || !known) return;
     this.rooms.set(room, { ...known, reach });
-    this.version++;
-    this.talk.shell.changed();
+    this.needs.changed();
   }
 
   /** Sends a change of the schedule or of a heartbeat. Returns why it was refused, if it was. @param {Fields} request @param {string} [account] */
   async change(request, account) {
-    const { problem } = await change(this.talk, request, account);
+    const { problem } = await change(this.needs.session, request, account);
     this.invalidate(`${request[1]}`);
     if (request[0] === 'absence') {
       this.refresh();
-      this.talk.absences.expire();
+      this.needs.absences.expire();
     }
     // Removing a heartbeat resolves its incident, and this connection gets no event for that.
-    if (request[0] === 'heartbeat') this.talk.incidents.list(`${request[1]}`);
-    this.talk.shell.changed();
+    if (request[0] === 'heartbeat') this.needs.incidents.list(`${request[1]}`);
+    this.needs.changed();
     return problem;
   }
 }

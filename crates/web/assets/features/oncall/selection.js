@@ -7,6 +7,10 @@
 import { gravityOf, hasWorsened } from './answers.js';
 import { compareUrgency } from './titles.js';
 
+/** @import { Incidents } from './incidents.js' */
+/** @import { Incident } from './types.js' */
+/** @import { Seen } from '../../store/action-types.js' */
+
 /** At first this many rows are drawn, and each *Show more* adds that many. */
 const SHOWN_FIRST = 100;
 const SHOWN_MORE = 1000;
@@ -30,7 +34,7 @@ export class IncidentSelection {
   /** How bad the incidents were at the last update. @type {Seen} */
   #seen = {};
 
-  /** @param {Talk['incidents']} incidents */
+  /** @param {Incidents} incidents */
   constructor(incidents) {
     this.incidents = incidents;
   }

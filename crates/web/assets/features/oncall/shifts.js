@@ -3,7 +3,11 @@
 
 import { PAGER } from '../../connection/wire.js';
 import { WARNING, urgencyOf } from './urgency.js';
-import { query } from './requests.js';
+import { query } from '../../store/requests.js';
+
+/** @import { Session } from '../../connection/session.js' */
+/** @import { Reply } from '../../connection/wire.js' */
+/** @import { Absence, Incident, JobHeartbeat, Outlook, RoomSchedule, ScheduleEntry, Shift } from './types.js' */
 
 const SHIFTS_MIN = 12;
 const SHIFTS_MAX = 200;
@@ -51,10 +55,10 @@ function parseSchedule({ data, fields = [] }, now) {
 /**
  * Fetches a room's shifts, or previews those of an `unsaved` rotation, whose names are in today's order. In the result, `turns` is
  * today's order, and `rotation` has the fields with which `set` gives these shifts.
- * @param {Talk} talk @param {string} room @param {number} count @param {string[]} unsaved
+ * @param {Session} session @param {string} room @param {number} count @param {string[]} unsaved
  */
-export async function fetchShifts(talk, room, count, unsaved = []) {
-  const { code, problem, data } = await query(talk, ['shifts', room, count, ...unsaved]);
+export async function fetchShifts(session, room, count, unsaved = []) {
+  const { code, problem, data } = await query(session, ['shifts', room, count, ...unsaved]);
   const [, names = '', shift, start] = linesOf(data, 'rotation')[0] ?? [];
   const turns = splitNames(linesOf(data, 'turns')[0]?.[1]);
   return { code, problem, turns, rotation: shift ? [names, shift, start] : [names], shifts: linesOf(data, 'shift').map(parseShift) };
@@ -62,15 +66,15 @@ export async function fetchShifts(talk, room, count, unsaved = []) {
 
 /**
  * Fetches a schedule with two shifts of everybody, and if it `isShown`, all those of its timeline. Resolves with nothing if that fails.
- * @param {Talk} talk @param {string} room @param {number} now
+ * @param {Session} session @param {string} room @param {number} now
  */
-export async function fetchSchedule(talk, room, now, isShown = false) {
-  const reply = await query(talk, ['oncall', room]);
+export async function fetchSchedule(session, room, now, isShown = false) {
+  const reply = await query(session, ['oncall', room]);
   if (reply.code) return undefined;
   const schedule = parseSchedule(reply, now);
   if (!hasShifts(schedule)) return schedule;
   const wanted = Math.min(SHIFTS_MIN + 2 * (schedule.names.length + schedule.overrides.length), SHIFTS_MAX);
-  const { code, shifts } = await fetchShifts(talk, room, isShown ? SHIFTS_MAX : wanted);
+  const { code, shifts } = await fetchShifts(session, room, isShown ? SHIFTS_MAX : wanted);
   if (code) return undefined;
   schedule.shifts = shifts.filter(({ from }, at) => at < wanted || from < now + OUTLOOK);
   return schedule;
@@ -79,9 +83,9 @@ export async function fetchSchedule(talk, room, now, isShown = false) {
 /** @param {string[]} line @returns {Absence} */
 const parseAbsence = ([, id, ...fields]) => ({ id, ...parseShift(['', ...fields]) });
 
-/** Resolves with nothing if that fails. @param {Talk} talk @param {string} room @returns {Promise<Outlook | undefined>} */
-export async function fetchOutlook(talk, room) {
-  const { code, data } = await query(talk, ['schedule', room]);
+/** Resolves with nothing if that fails. @param {Session} session @param {string} room @returns {Promise<Outlook | undefined>} */
+export async function fetchOutlook(session, room) {
+  const { code, data } = await query(session, ['schedule', room]);
   if (code) return undefined;
   /** @type {Shift[]} */
   const backups = [];
@@ -98,9 +102,9 @@ export async function fetchOutlook(talk, room) {
   };
 }
 
-/** Fetches a room's entries, as they are or with an `unsaved` rotation, or resolves with nothing. @param {Talk} talk @param {string} room @param {string[]} unsaved */
-export async function fetchEntries(talk, room, unsaved = []) {
-  const { code, data } = await query(talk, ['schedule', room, 'entries', ...unsaved]);
+/** Fetches a room's entries, as they are or with an `unsaved` rotation, or resolves with nothing. @param {Session} session @param {string} room @param {string[]} unsaved */
+export async function fetchEntries(session, room, unsaved = []) {
+  const { code, data } = await query(session, ['schedule', room, 'entries', ...unsaved]);
   /** @type {ScheduleEntry[]} */
   const entries = [];
   for (const [, id, kind, name, from, until, author, replaced, state] of data) {
@@ -110,21 +114,21 @@ export async function fetchEntries(talk, room, unsaved = []) {
   return code ? undefined : entries.sort((a, b) => a.periods[0].from - b.periods[0].from);
 }
 
-/** Fetches the account's own absences, or resolves with nothing. @param {Talk} talk */
-export async function fetchAbsences(talk) {
-  const { code, data } = await query(talk, ['absence']);
+/** Fetches the account's own absences, or resolves with nothing. @param {Session} session */
+export async function fetchAbsences(session) {
+  const { code, data } = await query(session, ['absence']);
   return code ? undefined : data.map(parseAbsence);
 }
 
-/** Asks who would take a person's shifts during an absence. @param {Talk} talk @param {string[]} request @param {string[]} period */
-export async function previewAbsence(talk, request, period) {
-  const { problem, data } = await query(talk, [...request, 'preview', ...period]);
+/** Asks who would take a person's shifts during an absence. @param {Session} session @param {string[]} request @param {string[]} period */
+export async function previewAbsence(session, request, period) {
+  const { problem, data } = await query(session, [...request, 'preview', ...period]);
   return { problem, covers: data.map(([, room, ...fields]) => ({ room, ...parseShift(['', ...fields]) })) };
 }
 
-/** @param {Talk} talk @param {string} room @returns {Promise<JobHeartbeat[] | undefined>} */
-export async function fetchHeartbeats(talk, room) {
-  const { code, data } = await query(talk, ['heartbeat', room]);
+/** @param {Session} session @param {string} room @returns {Promise<JobHeartbeat[] | undefined>} */
+export async function fetchHeartbeats(session, room) {
+  const { code, data } = await query(session, ['heartbeat', room]);
   return code
     ? undefined
     : data.map(([, name, timeout, time, state]) => ({ name, timeout, reportedAt: Date.parse(time) || 0, isDown: state === 'down' }));

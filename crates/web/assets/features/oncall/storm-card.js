@@ -5,24 +5,24 @@ import { inside } from '../../connection/wire.js';
 import { button, el, put } from '../../widgets/dom.js';
 import { isPagingFailed } from './page-results.js';
 import { listGroups } from './titles.js';
+import { hasChanged } from '../../store/inputs.js';
+
+/** @import { Needs } from './index.js' */
 
 const STATES = ['triggered', 'acknowledged', 'resolved'];
 
-/** `toggle` shows or hides the single cards. @param {Talk} talk @param {() => void} toggle */
-export function makeStormCard(talk, toggle) {
+/** `toggle` shows or hides the single cards. @param {Needs} needs @param {() => void} toggle */
+export function makeStormCard(needs, toggle) {
   const title = el('b');
   const kinds = el('p', { className: 'card-description' });
   const fold = button('', { onclick: toggle });
   const element = el('div', { className: 'incident-card storm' }, title, kinds, el('div', { className: 'card-actions' }, fold));
-  let drawn = '';
 
   /** @param {number[]} ids @param {boolean} isUnfolded */
   function draw(ids, isUnfolded) {
-    const sign = [talk.incidents.version, ids.length, isUnfolded].join();
-    if (sign === drawn) return;
-    drawn = sign;
-    const incidents = ids.flatMap((id) => talk.incidents.get(id) ?? []);
-    for (const incident of incidents) talk.incidents.cards.want(incident);
+    const incidents = ids.flatMap((id) => needs.incidents.get(id) ?? []);
+    for (const incident of incidents) needs.incidents.cards.want(incident);
+    if (!hasChanged(element, [incidents, isUnfolded])) return;
     const states = STATES.map((state) => ({ state, count: incidents.filter((one) => one.state === state).length })).filter(
       ({ count }) => count,
     );

@@ -6,6 +6,8 @@ import { parseAlertLine } from '../../store/text/alerts.js';
 import { isFromBot } from '../../store/text/bots.js';
 import { titleOfText } from './titles.js';
 
+/** @import { Item } from '../../store/item-types.js' */
+
 const INCIDENTS_MIN = 4;
 /** The longest time between two incidents of a storm. */
 const GAP_MAX = 120_000;

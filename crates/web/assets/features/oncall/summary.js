@@ -6,10 +6,13 @@ import { hasNoTestedPhone } from '../phones/reach.js';
 import { $, counting, el, put, sync } from '../../widgets/dom.js';
 import { isPagingFailed } from './page-results.js';
 import { currentDuty, currentHold } from './shifts.js';
-import { describeAge, describeOnCall, formatShortTime, summarise } from './wording.js';
+import { describeOnCall, summarise } from './wording.js';
+import { describeAge, formatShortTime } from '../../store/dates.js';
 
-/** @param {Talk} talk @param {number} now @param {boolean} hasBanner */
-function drawLine({ schedule, incidents, open: chat }, now, hasBanner) {
+/** @import { Needs } from './index.js' */
+
+/** @param {Needs} needs @param {number} now @param {boolean} hasBanner */
+function drawLine({ schedule, incidents, chats: { open: chat } }, now, hasBanner) {
   const { open } = incidents;
   const hold = currentHold(schedule.current, now);
   const held =
@@ -40,15 +43,15 @@ function drawLine({ schedule, incidents, open: chat }, now, hasBanner) {
   put($('openoncall'), line ? 'Show schedule' : 'Set up on-call');
 }
 
-/** @param {Talk} talk @param {number} now */
+/** @param {Needs} needs @param {number} now */
 function describeOwnDuty({ schedule, incidents, savedOnCall, me }, now) {
   if (!incidents.isCurrent && savedOnCall.currentAt) return `As of ${describeAge(savedOnCall.currentAt, now)}`;
   const rooms = schedule.inUse.filter(([, one]) => currentDuty(one, now).name === me).map(([room]) => inside(room));
   return rooms.length ? `You are on call in ${rooms.join(', ')}` : '';
 }
 
-/** What an outage means for an account that uses on-call. @param {Talk} talk @param {number} now */
-function listWarnings({ hasQuorum, incidents, outbox, schedule, savedOnCall }, now) {
+/** What an outage means for an account that uses on-call. @param {Needs} needs @param {number} now */
+function listWarnings({ session: { hasQuorum }, incidents, outbox, schedule, savedOnCall }, now) {
   const pages = outbox.waiting.filter(({ kind }) => kind === 'page');
   if (!incidents.open.length && !schedule.inUse.length && !incidents.pending.size && !pages.length) return [];
   return [
@@ -60,12 +63,12 @@ function listWarnings({ hasQuorum, incidents, outbox, schedule, savedOnCall }, n
   ];
 }
 
-/** @param {Talk} talk @param {boolean} isOffline whether no replica has answered for a while @param {boolean} hasBanner */
-export function drawSummary(talk, isOffline, hasBanner) {
+/** @param {Needs} needs @param {boolean} isOffline whether no replica has answered for a while @param {boolean} hasBanner */
+export function drawSummary(needs, isOffline, hasBanner) {
   const now = Date.now();
-  drawLine(talk, now, hasBanner);
-  put($('ownduty'), describeOwnDuty(talk, now));
-  const warnings = isOffline || !talk.hasQuorum ? listWarnings(talk, now) : [];
+  drawLine(needs, now, hasBanner);
+  put($('ownduty'), describeOwnDuty(needs, now));
+  const warnings = isOffline || !needs.session.hasQuorum ? listWarnings(needs, now) : [];
   $('pagingstate').hidden = !warnings.length;
   // Only the first is announced, because the age changes every minute.
   sync(

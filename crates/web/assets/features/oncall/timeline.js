@@ -5,11 +5,14 @@
 import { drawName } from '../../widgets/person-name.js';
 import { button, el } from '../../widgets/dom.js';
 import { addOverride, coverShift } from './override-forms.js';
-import { part } from './sections.js';
+import { part } from '../../widgets/sections.js';
 import { OUTLOOK, remainingBackups, remainingShifts } from './shifts.js';
-import { secondsIn } from './typed.js';
+import { secondsIn } from '../../store/typed-times.js';
 import { describeHours, describePeriod, named } from './wording.js';
 import { splitShift } from './working-days.js';
+
+/** @import { Needs } from './index.js' */
+/** @import { RoomSchedule, Shift } from './types.js' */
 
 const DAY = 86_400_000;
 const DAYS_MAX = 28;
@@ -61,18 +64,18 @@ const makeLegend = (hours) => el('p', { className: 'hint timeline-legend' }, `Pa
 const within = (periods, span) => periods.filter(({ from, until }) => from < span.until && until > span.from);
 
 /**
- * @param {Talk} talk @param {Span} span @param {{ title: string, look: string, periods: Shift[], choose?: (shift: Shift) => void }} lane
+ * @param {Needs} needs @param {Span} span @param {{ title: string, look: string, periods: Shift[], choose?: (shift: Shift) => void }} lane
  * @param {number} now
  */
-function makeLane(talk, span, { title, look, periods, choose }, now) {
+function makeLane(needs, span, { title, look, periods, choose }, now) {
   const bars = periods.map((period) => {
     const who = look === 'maintenance' ? 'Maintenance' : period.name ? named(period.name) : 'Nobody';
     const label = `${who}: ${describePeriod(period, now)}`;
-    const text = look !== 'maintenance' && period.name ? drawName(el('span'), talk.people.get(period.name)) : el('span', {}, who);
+    const text = look !== 'maintenance' && period.name ? drawName(el('span'), needs.people.get(period.name)) : el('span', {}, who);
     const bar = choose
       ? button(text, { ariaLabel: label, ariaHasPopup: 'dialog', onclick: () => choose(period) })
       : el('div', { role: 'img', ariaLabel: label }, text);
-    const className = look !== 'maintenance' && period.name === talk.me ? 'mine' : '';
+    const className = look !== 'maintenance' && period.name === needs.me ? 'mine' : '';
     return place(el('li', { className, title: label }, bar), span, period.from, period.until);
   });
   return el(
@@ -102,9 +105,9 @@ function listLanes(schedule, span, now) {
 
 /**
  * Returns the function that describes a room's timeline, and remembers which weeks it shows.
- * @param {Talk} talk @param {Acts} acts @param {string} room
+ * @param {Needs} needs @param {string} room
  */
-export function setUpTimeline(talk, acts, room) {
+export function setUpTimeline(needs, room) {
   let page = 0;
 
   /** @param {RoomSchedule} schedule @param {number} now */
@@ -119,7 +122,7 @@ export function setUpTimeline(talk, acts, room) {
         ariaDisabled: `${!isPossible}`,
         onclick() {
           if (isPossible) page += step;
-          acts.changed();
+          needs.changed();
         },
       });
     // The start of a period in progress can be the time of its request.
@@ -127,12 +130,12 @@ export function setUpTimeline(talk, acts, room) {
       look,
       periods.map(({ name, from, until }) => [name, from > now && from, until]),
     ]);
-    return part('timeline', [shown, span, hasLater, talk.people.version, new Date(now).getHours()], () => {
-      const choose = (/** @type {Shift} */ shift) => coverShift(talk, acts, room, shift);
-      const rows = lanes.map((lane) => makeLane(talk, span, lane.look === 'on-duty' ? { ...lane, choose } : lane, now));
+    return part('timeline', [shown, span, hasLater, needs.people.names, new Date(now).getHours()], () => {
+      const choose = (/** @type {Shift} */ shift) => coverShift(needs, room, shift);
+      const rows = lanes.map((lane) => makeLane(needs, span, lane.look === 'on-duty' ? { ...lane, choose } : lane, now));
       const axis = makeAxis(span);
       if (page === 0) axis.append(place(el('i', { className: 'now' }), span, now, now));
-      const cover = button('Add override', { onclick: () => addOverride(talk, acts, room) });
+      const cover = button('Add override', { onclick: () => addOverride(needs, room) });
       return el(
         'div',
         {},

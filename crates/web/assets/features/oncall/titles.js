@@ -6,6 +6,8 @@ import { parseAlertLine } from '../../store/text/alerts.js';
 import { urgencyOf } from './urgency.js';
 import { summarise } from './wording.js';
 
+/** @import { Incident } from './types.js' */
+
 /** A storm's row names this many kinds of incidents. */
 const GROUPS_SHOWN = 3;
 

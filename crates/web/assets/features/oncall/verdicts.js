@@ -2,15 +2,11 @@
 // Shows why rooms cannot page, and what to do about it.
 
 import { el } from '../../widgets/dom.js';
-import { part } from './sections.js';
+import { drawSentence, part } from '../../widgets/sections.js';
+
+/** @import { RoomSchedule } from './types.js' */
 
 /** @typedef {import('../phones/reach.js').Finding} Finding */
-
-/** Draws what stands between backticks as code. @param {string} text */
-export const drawCode = (text) => text.split('`').map((piece, at) => (at % 2 ? el('code', {}, piece) : piece));
-
-/** Makes a sentence of a text in the server's style, which has neither a capital nor a full stop. @param {string} text */
-export const drawSentence = (text) => drawCode(`${text.replace(/^(?!ntfy)[a-z]/, (letter) => letter.toUpperCase())}.`);
 
 /** @param {Finding} finding */
 function drawFinding({ isProblem, cause, remedy }) {

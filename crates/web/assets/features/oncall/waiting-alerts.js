@@ -1,12 +1,13 @@
 // @ts-check
 // Shows a room's owner which alerts wait if its paging hours hold only warnings, because some monitors call every outage a warning.
 
-import { countEach } from '../look-back/figures.js';
-import { ReadError, readResolved } from '../look-back/reads.js';
+import { ReadError, countEach, readResolved } from './past-incidents.js';
 import { el, said } from '../../widgets/dom.js';
-import { hint } from './sections.js';
+import { hint } from '../../widgets/sections.js';
 import { titleOfText } from './titles.js';
 import { WARNING, urgencyOf } from './urgency.js';
+
+/** @import { Needs } from './index.js' */
 
 const DAY = 86_400_000;
 const DAYS = 30;
@@ -18,12 +19,12 @@ export function countWaiting(incidents) {
   return [...countEach(warnings.map(({ alert }) => alert))].sort((a, b) => a[1] - b[1]);
 }
 
-/** @param {Talk} talk @param {string} room */
-async function listParts(talk, room) {
+/** @param {Needs} needs @param {string} room */
+async function listParts(needs, room) {
   // The cluster's clock may be ahead of this one.
   const period = { from: Date.now() - DAYS * DAY, until: Date.now() + DAY };
-  const { incidents, isCut } = await readResolved(talk, [room], period, () => true);
-  const open = talk.incidents.open
+  const { incidents, isCut } = await readResolved(needs.session, [room], period, () => true);
+  const open = needs.incidents.open
     .filter((incident) => incident.room === room)
     .map(({ card, text, severity }) => ({ alert: card?.alerts[0].name || titleOfText(text), rank: severity?.rank }));
   const counts = countWaiting([...incidents, ...open]);
@@ -37,10 +38,10 @@ async function listParts(talk, room) {
   ];
 }
 
-/** Returns an element that fills itself. @param {Talk} talk @param {string} room */
-export function makeWaitingAlerts(talk, room) {
+/** Returns an element that fills itself. @param {Needs} needs @param {string} room */
+export function makeWaitingAlerts(needs, room) {
   const element = el('div', { ariaLive: 'polite' }, hint('Loading…'));
-  listParts(talk, room).then(
+  listParts(needs, room).then(
     (parts) => element.replaceChildren(...parts),
     (error) => {
       if (!(error instanceof ReadError)) throw error;

@@ -3,20 +3,20 @@
 
 import { codeOf } from '../../connection/codes.js';
 import { inside } from '../../connection/wire.js';
-import { formatDate } from '../../store/dates.js';
 import { describePerson } from '../../store/names.js';
-import { clock } from '../../store/log.js';
 import { toPlainText } from '../../store/text/text.js';
 import { groupResults, isFailure, isPagingFailed } from './page-results.js';
 import { currentDuty, currentHold, isHeld } from './shifts.js';
-import { parseDuration, printDays, splitHours, splitTime } from './typed.js';
+import { parseDuration, printDays, splitHours, splitTime } from '../../store/typed-times.js';
 import { splitShift } from './working-days.js';
+import { formatDuration, formatShortTime, formatTime } from '../../store/dates.js';
+
+/** @import { Line, Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Incident, PageLabel, PageResult, RoomSchedule, ScheduleEntry, Shift, Step } from './types.js' */
 
 /** Lists and pages show this many characters of an incident's text. */
 const LETTERS_MAX = 300;
-const DAY = 86_400_000;
-/** @type {Texts} */
-const UNITS = { s: 'second', m: 'minute', h: 'hour', d: 'day', w: 'week' };
 /** @type {Texts} */
 const ACTION_NOUNS = { acknowledge: 'Acknowledgement', escalate: 'Escalation', resolve: 'Resolution' };
 
@@ -32,28 +32,6 @@ export function useDisplayNames(find) {
 
 /** Names a person or a room. @param {string} name */
 export const named = (name) => (name === '@all' ? 'everyone' : describePerson(name, findDisplayName(name)));
-
-/** Formats a local time as `Mon 09:00` up to six days after today, and otherwise as `Mon 11 Jan 09:00`. @param {number} time @param {number} now */
-export function formatTime(time, now, needsDate = false) {
-  const part = (/** @type {Intl.DateTimeFormatOptions} */ options) => formatDate(time, options);
-  const isNear = !needsDate && time >= new Date(now).setHours(0, 0, 0, 0) && time < new Date(now).setHours(7 * 24, 0, 0, 0);
-  const year = Math.abs(time - now) > 300 * DAY ? 'numeric' : undefined;
-  return [part({ weekday: 'short' }), ...(isNear ? [] : [part({ day: 'numeric', month: 'short', year })]), clock(time)].join(' ');
-}
-
-/** Formats a time, without the day if that is the day of `other`. @param {number} time @param {number} now */
-export function formatShortTime(time, now, other = now) {
-  return new Date(time).toDateString() === new Date(other).toDateString() ? clock(time) : formatTime(time, now);
-}
-
-/** Spells out a duration such as `5m`. @param {string} duration */
-export function formatDuration(duration) {
-  const [, count, unit] = duration.match(/^(\d+)([smhdw])$/) ?? [];
-  return unit ? `${count} ${UNITS[unit]}${count === '1' ? '' : 's'}` : duration;
-}
-
-/** Returns the value of a `datetime-local` field for a time. @param {number} time */
-export const toLocalInput = (time) => new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 
 /** Splits the start of a rotation into its local time and its time zone. @param {string} start */
 export function splitStart(start) {
@@ -116,19 +94,19 @@ export function describeState(incident, me, now) {
   return { state, label: `Acknowledged${by} until ${expiresAt === Infinity ? 'resolved' : formatShortTime(expiresAt, now)}` };
 }
 
-/** Like `describeState`, but claims that somebody is being paged only if that is known. @param {Talk} talk @param {Incident} incident @param {number} now */
-export function describeIncident(talk, incident, now) {
+/** Like `describeState`, but claims that somebody is being paged only if that is known. @param {Needs} needs @param {Incident} incident @param {number} now */
+export function describeIncident(needs, incident, now) {
   const { state, name, room, pending } = incident;
-  const { isCurrent } = talk.incidents;
+  const { isCurrent } = needs.incidents;
   if (pending) return { state: 'held', label: isCurrent ? 'Sending…' : `${ACTION_NOUNS[pending]} not sent yet` };
-  if (state === 'triggered' && !talk.hasQuorum) return { state: 'failed', label: 'Triggered, no majority' };
+  if (state === 'triggered' && !needs.session.hasQuorum) return { state: 'failed', label: 'Triggered, no majority' };
   if (state === 'triggered' && !isPagingFailed(incident)) {
-    const hold = isHeld(talk.schedule.rooms.get(room), incident, now);
+    const hold = isHeld(needs.schedule.rooms.get(room), incident, now);
     // An incident for a named person pages during a hold, and no reply tells it from one that had paged before the hold.
-    if (name && (hold || !isCurrent)) return { state, label: `Triggered, last paged ${name === talk.me ? 'you' : named(name)}` };
+    if (name && (hold || !isCurrent)) return { state, label: `Triggered, last paged ${name === needs.me ? 'you' : named(name)}` };
     if (hold) return { state: 'held', label: 'Triggered, pages held' };
   }
-  return describeState(incident, talk.me, now);
+  return describeState(incident, needs.me, now);
 }
 
 /** Says why a room's pages are held, or returns an empty text. @param {RoomSchedule} schedule @param {number} now */
@@ -173,17 +151,6 @@ export function describeHandover(before, after, now) {
     before.name && before.until !== after.until && before.until < Infinity ? `, instead of until ${formatTime(before.until, now)}` : '';
   return { isHandover: false, verdict: `${who} ${before.name ? 'stays' : 'will be'} on call${end}${moved}.` };
 }
-
-/** Formats a past time as `5 minutes ago`. @param {number} time @param {number} now */
-export function formatAge(time, now) {
-  const minutes = Math.floor((now - time) / 60_000);
-  const hours = Math.floor(minutes / 60);
-  const age = hours >= 48 ? `${Math.floor(hours / 24)}d` : hours >= 2 ? `${hours}h` : `${minutes}m`;
-  return minutes < 1 ? 'just now' : `${formatDuration(age)} ago`;
-}
-
-/** Formats a past time as `14:02 (5 minutes ago)`. @param {number} time @param {number} now */
-export const describeAge = (time, now) => `${formatShortTime(time, now)} (${formatAge(time, now)})`;
 
 /** The start of an incident's text, without markup. @param {string} text */
 export function summarise(text) {

@@ -1,7 +1,9 @@
 // @ts-check
 // Shifts that begin only on some days of the week, such as `1d mon-fri`. Pure.
 
-import { WEEKDAYS, listDays, parseDuration, parseTime, printDays } from './typed.js';
+import { WEEKDAYS, listDays, parseDuration, parseTime, printDays } from '../../store/typed-times.js';
+
+/** @import { Timing } from './types.js' */
 
 export const WORKING_DAYS = WEEKDAYS.slice(0, 5);
 

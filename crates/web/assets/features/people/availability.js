@@ -3,7 +3,11 @@
 
 import { inside } from '../../connection/wire.js';
 import { findMentions } from '../../store/text/mentions.js';
-import { formatShortTime } from '../oncall/wording.js';
+import { formatShortTime } from '../../store/dates.js';
+
+/** @import { Line } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Person } from '../../store/people/people.js' */
 
 /** While somebody types a name, a person is looked up at most this often. */
 const FRESH_FOR = 10_000;
@@ -33,50 +37,50 @@ export class Availability {
   #askedAt = new Map();
   #showList = () => {};
 
-  /** @param {Talk} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Needs} needs */
+  constructor(needs) {
+    this.needs = needs;
   }
 
   /** Words what is known of an account, and schedules a lookup if that is old. @param {string} name */
   describe(name) {
-    return describeAvailability(this.talk.people.get(name), this.talk.absences.endOf(name), Date.now());
+    return describeAvailability(this.needs.people.get(name), this.needs.oncall.absences.endOf(name), Date.now());
   }
 
   /** Shows a list of suggested people now, and the newest such list again when a lookup has ended. @param {string[]} names @param {(names: string[]) => void} show */
   follow(names, show) {
-    const { now, isIn } = this.talk;
+    const { now, isLoggedIn } = this.needs.session;
     this.#showList = () => show(names);
     this.#showList();
     for (const [name, askedAt] of this.#askedAt) if (now - askedAt >= FRESH_FOR) this.#askedAt.delete(name);
     const due = names.slice(0, NAMES_MAX).filter((name) => !this.#askedAt.has(name));
-    if (!due.length || !isIn) return;
+    if (!due.length || !isLoggedIn) return;
     for (const name of due) this.#askedAt.set(name, now);
     this.#lookUp(due).then(() => this.#showList());
   }
 
   /** @param {string[]} names */
   #lookUp(names) {
-    return Promise.all([this.talk.people.lookUp(names), this.talk.absences.lookUp(names)]);
+    return Promise.all([this.needs.people.lookUp(names), this.needs.oncall.absences.lookUp(names)]);
   }
 
   /** Tells the writer of a message, in a note below it, about those whom it mentions. A direct chat shows that anyway. @param {Line} line */
   onSent({ id, to, text }) {
-    const { talk } = this;
+    const { needs } = this;
     const mentions = to.startsWith('#') ? findMentions(text) : [];
     if (!mentions.length) return;
-    talk.search.resolveMentions(mentions, async (pick) => {
-      const isOther = (/** @type {string} */ name) => name !== talk.me && name !== 'all' && !talk.directory.everyone.includes(name);
+    needs.search.resolveMentions(mentions, async (pick) => {
+      const isOther = (/** @type {string} */ name) => name !== needs.me && name !== 'all' && !needs.directory.everyone.includes(name);
       const names = pick(mentions).filter(isOther).slice(0, NAMES_MAX);
       if (!names.length) return;
       await this.#lookUp(names);
       const notes = names
         .filter((name) => this.describe(name))
-        .map((name) => `${talk.people.label(name)}: ${this.describe(name)}. Only you see this.`);
-      for (const log of talk.logs.list(to).filter((one) => one.isLive && one.find(id))) {
+        .map((name) => `${needs.people.label(name)}: ${this.describe(name)}. Only you see this.`);
+      for (const log of needs.logs.list(to).filter((one) => one.isLive && one.find(id))) {
         for (const note of notes) log.note(note, Date.now());
       }
-      talk.shell.changed();
+      needs.changed();
     });
   }
 }

@@ -6,6 +6,8 @@ import { labelControl, showRequestForm } from '../../widgets/forms.js';
 import { drawScaled, encodeCanvas } from '../attachments/canvas.js';
 import { toBase64 } from './faces.js';
 
+/** @import { Needs } from './index.js' */
+
 /** The side of a face in pixels: enough for the largest avatar on a phone. */
 const FACE_SIDE = 192;
 const QUALITY = 0.85;
@@ -36,8 +38,8 @@ async function encodeFace(image, square) {
   return encodeCanvas(pen, 'image/jpeg', QUALITY);
 }
 
-/** Lets the person crop a file, and saves it as their face. Resolves with why that cannot begin, if so. @param {Talk} talk @param {Blob} file */
-export async function cropFace(talk, file) {
+/** Lets the person crop a file, and saves it as their face. Resolves with why that cannot begin, if so. @param {Needs} needs @param {Blob} file */
+export async function cropFace(needs, file) {
   const image = await createImageBitmap(file).catch(() => null);
   if (!image) return 'This browser cannot read this file as a picture. Choose a JPEG or PNG file.';
   const canvas = el('canvas', {
@@ -82,7 +84,7 @@ export async function cropFace(talk, file) {
   const dialog = showRequestForm('Your picture', 'Save', [note, canvas, labelControl('Zoom', zoom)], async () => {
     const face = await encodeFace(image, square);
     if (!face) return 'The privacy settings of this browser do not let it crop pictures. Use another browser for this.';
-    return (await talk.outbox.submit({ kind: 'face', chat: talk.me, value: await toBase64(face) })).problem;
+    return (await needs.outbox.submit({ kind: 'face', chat: needs.me, value: await toBase64(face) })).problem;
   });
   dialog.addEventListener('close', () => image.close());
   return '';

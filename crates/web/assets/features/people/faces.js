@@ -5,6 +5,10 @@
 import { LIMITS } from '../../store/action-limits.js';
 import { useFaces } from '../../widgets/avatar.js';
 
+/** @import { Hooks } from '../feature.js' */
+/** @import { Needs } from './index.js' */
+/** @import { ActionKind } from '../../store/action-types.js' */
+
 const PREFIX = 'face ';
 const FETCHES_MAX = 3;
 /** Further people keep their initials. */
@@ -36,30 +40,28 @@ const loadPicture = (blob) =>
     };
   });
 
-/** The outbox's row for a change of the face of the account `chat`. `value` is the new one in base64. @param {Talk} talk @param {Transfer} transfer @returns {ActionKind} */
-const describeFaceKind = (talk, transfer) => ({
+/** The outbox's row for a change of the face of the account `chat`. `value` is the new one in base64. @param {Needs} needs  @returns {ActionKind} */
+export const describeFaceKind = (needs) => ({
   limit: LIMITS.day,
   describe: ({ value }) => (value ? 'Change the picture' : 'Remove the picture'),
   refusals: { FORBIDDEN: 'Only an admin can remove the picture of somebody else.', UNREACHABLE: 'No server answers.' },
   listLanes: () => ['faces'],
   async send({ key, chat, value }, { signal, onSetback, finish }) {
     const upload = { key, body: fromBase64(value ?? ''), method: value ? 'PUT' : 'DELETE' };
-    const http = await transfer.request(pathOf(chat), { upload, signal, onSetback });
+    const http = await needs.transfer.request(pathOf(chat), { upload, signal, onSetback });
     const [, code] = (await http?.response.text())?.split('|') ?? [];
     if (signal.aborted) return;
     finish({ code: http?.status === 200 ? undefined : http ? code || 'BAD_REQUEST' : 'UNREACHABLE', data: [] });
   },
-  onDone: ({ chat }) => talk.people.lookUp([chat]),
+  onDone: ({ chat }) => needs.people.lookUp([chat]),
 });
 
-/** Gives the avatars their faces. Returns the function that drops those that are outdated. @param {Talk} talk @param {Transfer} transfer */
-export function setUpFaces(talk, transfer) {
-  const { keep } = talk;
+/** Gives the avatars their faces. @param {Needs} needs @returns {Partial<Hooks>} */
+export function setUpFaces(needs) {
+  const { keep, people, transfer } = needs;
   /** By the names of their accounts. @type {Map<string, Face>} */
   const faces = new Map();
   let fetches = 0;
-  /** The cache of people, which each login replaces, and its version, when the faces were last compared with it. */
-  let compared = { people: /** @type {Talk['people'] | undefined} */ (undefined), version: 0 };
 
   const listStored = () => keep.names().filter((key) => key.startsWith(PREFIX));
 
@@ -75,9 +77,8 @@ export function setUpFaces(talk, transfer) {
     if (faces.get(name) !== face) return URL.revokeObjectURL(url);
     face.url = url;
     const hasRoom = listStored().reduce((sum, key) => sum + keep.sizeOf(key), text.length) <= STORED_CHARACTERS_MAX;
-    if (url && hasRoom && keep.get('name') === talk.me) keep.set(PREFIX + name, [face.hash, text]);
-    talk.people.version++;
-    return talk.shell.changed();
+    if (url && hasRoom && keep.get('name') === needs.me) keep.set(PREFIX + name, [face.hash, text]);
+    return needs.changed();
   }
 
   async function fetchNext() {
@@ -90,41 +91,37 @@ export function setUpFaces(talk, transfer) {
     // After an outage, it is asked for again.
     else if (!http) face.isDue = true;
     fetches--;
-    fetchNext();
+    if (!needs.signal.aborted) fetchNext();
   }
 
-  useFaces((name) => {
-    const { picture: hash } = talk.people.get(name);
-    if (hash && !faces.has(name) && faces.size < FACES_MAX) {
-      faces.set(name, { hash, url: '', isDue: true });
-      fetchNext();
-    }
-    return faces.get(name)?.url ?? '';
+  useFaces({
+    find(name) {
+      const { picture: hash } = people.get(name);
+      if (hash && !faces.has(name) && faces.size < FACES_MAX) faces.set(name, { hash, url: '', isDue: true });
+      return faces.get(name)?.url ?? '';
+    },
+    list: () => [people.pictures, Array.from(faces.values(), ({ url }) => url)],
   });
-  talk.outbox.define({ face: describeFaceKind(talk, transfer) });
 
-  /** Shows the stored faces at once, and asks whether they are still right. */
-  function restore() {
-    for (const key of listStored()) {
-      const [hash, text = ''] = keep.get(key, []);
-      faces.set(key.slice(PREFIX.length), { hash, url: URL.createObjectURL(fromBase64(text)) });
-    }
-    talk.people.refresh([...faces.keys()]);
-    talk.people.version++;
+  // The stored faces are shown at once, and `whois` tells whether they are still right.
+  for (const key of listStored()) {
+    const [hash, text = ''] = keep.get(key, []);
+    faces.set(key.slice(PREFIX.length), { hash, url: URL.createObjectURL(fromBase64(text)) });
   }
+  people.refresh([...faces.keys()]);
+  needs.signal.addEventListener('abort', () => [...faces.keys()].forEach(release));
 
-  return function tidy() {
-    const people = talk.me ? talk.people : undefined;
-    if (people === compared.people && (people?.version ?? 0) === compared.version) return;
-    if (people !== compared.people) {
-      [...faces.keys()].forEach(release);
-      if (people) restore();
-    }
+  function dropOutdated() {
     for (const [name, { hash }] of faces) {
-      if ((people?.cache.get(name)?.person.picture ?? hash) === hash) continue;
+      if ((people.cache.get(name)?.person.picture ?? hash) === hash) continue;
       release(name);
       keep.set(PREFIX + name);
     }
-    compared = { people, version: people?.version ?? 0 };
-  };
+  }
+
+  function tick() {
+    for (let free = FETCHES_MAX - fetches; free > 0; free--) fetchNext();
+  }
+
+  return { update: dropOutdated, tick };
 }

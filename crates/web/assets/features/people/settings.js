@@ -9,6 +9,9 @@ import { cropFace } from './crop.js';
 import { askForStatus } from './status-form.js';
 import { NO_STATUS, readOwnStatus, saveOwnStatus } from './status.js';
 
+/** @import { Needs } from './index.js' */
+/** @import { Profile } from '../../store/people/profile.js' */
+
 const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 /** Says who reset the password, and when. @param {{ by: string, time: number }} reset */
@@ -29,72 +32,73 @@ function announceResets(resets) {
   return `${describeReset(newest)}${others} If you did not ${deed}, tell the operator of this server.`;
 }
 
-/** Says why notifications are held back now, or returns an empty string. @param {Talk['profile']} profile @param {number} now */
+/** Says why notifications are held back now, or returns an empty string. @param {Profile} profile @param {number} now */
 function describeOwnPause(profile, now) {
   const { quietHours } = profile;
   if (profile.pausedUntil > now || !quietHours || !profile.isPaused(now)) return describePause(profile, now);
   return `Quiet hours until ${quietHours.until}${quietHours.zone === ownZone() ? '' : ` (${quietHours.zone})`}`;
 }
 
-/** @param {Talk} talk */
-function askForDisplayName(talk) {
-  const { row, input } = textField('Display name', { value: talk.profile.displayName, autocomplete: 'name', dir: 'auto' });
-  const note = `Others see it next to your account name, ${inside(`@${talk.me}`)}, which stays the same. Leave it empty to show only that.`;
+/** @param {Needs} needs */
+function askForDisplayName(needs) {
+  const { row, input } = textField('Display name', { value: needs.profile.displayName, autocomplete: 'name', dir: 'auto' });
+  const note = `Others see it next to your account name, ${inside(`@${needs.me}`)}, which stays the same. Leave it empty to show only that.`;
   showRequestForm('Edit your display name', 'Save', [el('p', { className: 'hint' }, note), row], () =>
-    talk.profile.setDisplayName(input.value),
+    needs.profile.setDisplayName(input.value),
   );
   input.select();
 }
 
-/** @param {Talk} talk */
-function askForQuietHours(talk) {
-  const { from = '22:00', until = '07:00' } = talk.profile.quietHours ?? {};
+/** @param {Needs} needs */
+function askForQuietHours(needs) {
+  const { from = '22:00', until = '07:00' } = needs.profile.quietHours ?? {};
   const start = textField('From', { type: 'time', value: from, required: true });
   const end = textField('Until', { type: 'time', value: until, required: true });
   const zone = ownZone();
   const note = el('p', { className: 'hint' }, `Notifications are paused every day between these times, in the time zone ${zone}.`);
-  const save = () => talk.profile.setQuietHours({ from: start.input.value, until: end.input.value, zone });
+  const save = () => needs.profile.setQuietHours({ from: start.input.value, until: end.input.value, zone });
   showRequestForm('Quiet hours', 'Save', [note, el('div', { className: 'pair' }, start.row, end.row)], save);
 }
 
-/** Returns the function that draws the settings and the notices. @param {Talk} talk @param {Acts} acts */
-export function setUpProfileSettings(talk, { changed, fail }) {
-  $('editstatus').onclick = () => askForStatus(talk);
+/** Returns the function that draws the settings and the notices. @param {Needs} needs */
+export function setUpProfileSettings(needs) {
+  const { changed, showNotice } = needs;
+  $('editstatus').onclick = () => askForStatus(needs);
   $('chooseface').onclick = () => $('facefile').click();
   $('facefile').onchange = async () => {
     const file = $('facefile').files?.[0];
-    if (file) fail(await cropFace(talk, file));
+    if (file) showNotice(await cropFace(needs, file));
     $('facefile').value = '';
   };
-  $('editname').onclick = () => askForDisplayName(talk);
-  $('editquiet').onclick = () => askForQuietHours(talk);
-  $('pausehour').onclick = async () => fail(await talk.profile.pause('1h'));
-  $('pauseday').onclick = async () => fail(await talk.profile.pause(new Date(tomorrowMorning(Date.now())).toISOString()));
+  $('editname').onclick = () => askForDisplayName(needs);
+  $('editquiet').onclick = () => askForQuietHours(needs);
+  $('pausehour').onclick = async () => showNotice(await needs.profile.pause('1h'));
+  $('pauseday').onclick = async () => showNotice(await needs.profile.pause(new Date(tomorrowMorning(Date.now())).toISOString()));
   // These buttons disappear, so each passes the focus on.
   $('clearstatus').onclick = async () => {
     $('editstatus').focus();
-    fail(await saveOwnStatus(talk, NO_STATUS));
+    showNotice(await saveOwnStatus(needs, NO_STATUS));
   };
   $('removeface').onclick = async () => {
     $('chooseface').focus();
-    fail((await talk.outbox.submit({ kind: 'face', chat: talk.me })).problem);
+    showNotice((await needs.outbox.submit({ kind: 'face', chat: needs.me })).problem);
   };
   $('resume').onclick = async () => {
     $('pausehour').focus();
-    fail(await talk.profile.pause(''));
+    showNotice(await needs.profile.pause(''));
   };
   $('endquiet').onclick = async () => {
     $('editquiet').focus();
-    fail(await talk.profile.setQuietHours(null));
+    showNotice(await needs.profile.setQuietHours(null));
   };
   $('paused').onclick = () => $('me').click();
   $('resetseen').onclick = () => {
-    talk.profile.dismissResets();
+    needs.profile.dismissResets();
     changed();
   };
 
   return function draw() {
-    const { profile } = talk;
+    const { profile } = needs;
     const now = Date.now();
     const pause = describeOwnPause(profile, now);
     $('paused').hidden = !pause;
@@ -104,9 +108,9 @@ export function setUpProfileSettings(talk, { changed, fail }) {
     put($('resetnotice').firstChild, announceResets(unseen));
     if (!$('account').open) return;
 
-    put($('ownstatus'), talk.availability.describe(talk.me) || 'Such as a meeting or a holiday');
-    $('clearstatus').hidden = !readOwnStatus(talk).text;
-    $('removeface').hidden = !talk.people.get(talk.me).picture;
+    put($('ownstatus'), needs.availability.describe(needs.me) || 'Such as a meeting or a holiday');
+    $('clearstatus').hidden = !readOwnStatus(needs).text;
+    $('removeface').hidden = !needs.people.get(needs.me).picture;
     put($('ownname'), profile.displayName || 'None yet');
     put($('pausestate'), pause ? `${pause}.` : '');
     $('resume').hidden = profile.pausedUntil <= now;

@@ -3,13 +3,15 @@
 
 import { asText } from '../../connection/wire.js';
 import { button, el } from '../../widgets/dom.js';
-import { labelControl, textField } from '../../widgets/forms.js';
-import { choice, pair, showSavingForm } from '../oncall/fields.js';
+import { choice, labelControl, pair, showSavingForm, textField } from '../../widgets/forms.js';
 import { dayInput, describeCovers } from '../oncall/own-forms.js';
-import { hint } from '../oncall/sections.js';
+import { hint } from '../../widgets/sections.js';
 import { previewAbsence } from '../oncall/shifts.js';
-import { formatTime, toLocalInput } from '../oncall/wording.js';
 import { readOwnStatus, saveOwnStatus } from './status.js';
+import { formatTime, toLocalInput } from '../../store/dates.js';
+
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
 
 const HOUR = 3_600_000;
 /** @type {Texts} */
@@ -27,9 +29,9 @@ function checkbox(label, checked) {
   return { input, row: el('label', { className: 'check' }, input, label) };
 }
 
-/** @param {Talk} talk */
-export function askForStatus(talk) {
-  const old = readOwnStatus(talk);
+/** @param {Needs} needs */
+export function askForStatus(needs) {
+  const old = readOwnStatus(needs);
   const hasEnd = old.until !== Infinity;
   const text = textField('Status', { value: old.text, required: true, maxLength: 100, placeholder: 'What others should know' });
   const describeEnd = (/** @type {string} */ value) => ENDS[value] ?? formatTime(old.until, Date.now());
@@ -60,9 +62,9 @@ export function askForStatus(talk) {
     lastDay.row.hidden = lastDay.input.disabled = end.value !== 'day';
     preview.hidden = !absence.input.checked || until === Infinity || (old.isAbsent && until <= old.until);
     if (preview.hidden) return;
-    const reply = await previewAbsence(talk, ['absence'], ['', new Date(until).toISOString()]);
+    const reply = await previewAbsence(needs.session, ['absence'], ['', new Date(until).toISOString()]);
     if (number === previews)
-      covers.replaceChildren(...(reply.problem ? [hint(reply.problem)] : describeCovers(talk, reply.covers, talk.me)));
+      covers.replaceChildren(...(reply.problem ? [hint(reply.problem)] : describeCovers(needs, reply.covers, needs.me)));
   }
 
   const suggestions = SUGGESTIONS.map((suggestion) =>
@@ -85,7 +87,7 @@ export function askForStatus(talk) {
     preview,
   ];
   showSavingForm('Set your status', 'Save', parts, () =>
-    saveOwnStatus(talk, {
+    saveOwnStatus(needs, {
       text: asText(text.input.value).trim(),
       until: readEnd(),
       isAbsent: absence.input.checked,

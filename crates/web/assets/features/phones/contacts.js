@@ -1,9 +1,12 @@
 // @ts-check
 // Lists, changes and tests the ways in which the account is paged.
 
-import { PASSWORD_REFUSALS, requestWithPassword } from '../login/with-password.js';
-import { query } from '../oncall/requests.js';
-import { explain } from '../../store/people/requests.js';
+import { PASSWORD_REFUSALS } from '../passwords/with-password.js';
+import { explain, query } from '../../store/requests.js';
+
+/** @import { Session } from '../../connection/session.js' */
+/** @import { Reply, Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
 
 /** `tested` is a time, or empty. `address` is known only after a login by password. @typedef {{ state: string, tested: string, address: string }} Contact */
 /** Both maps are by method. A service's value is its URL. @typedef {{ services: Map<string, string>, contacts: Map<string, Contact>, problem: string }} Contacts */
@@ -23,28 +26,28 @@ export function parseContacts({ data, problem }) {
   };
 }
 
-/** @param {Talk} talk */
-export const listContacts = async (talk) => parseContacts(await query(talk, ['contact']));
+/** @param {Session} session */
+export const listContacts = async (session) => parseContacts(await query(session, ['contact']));
 
-/** Sends `contact` after a login with the password. @param {Talk} talk @param {string} password @param {string[]} args */
-export const askWithPassword = (talk, password, ...args) => requestWithPassword(talk, password, ['contact', ...args]);
+/** Sends `contact` after a login with the password. @param {Pick<Needs, 'passwords'>} needs @param {string} password @param {string[]} args */
+export const askWithPassword = (needs, password, ...args) => needs.passwords.request(password, ['contact', ...args]);
 
 /** Sends `contact` for one account, with the rights of its password. @typedef {(...args: string[]) => Promise<Reply & { problem: string }>} AskContact */
 
-/** @param {Talk} talk @param {string} password @returns {AskContact} */
-export function bindPassword(talk, password) {
-  return (...args) => askWithPassword(talk, password, ...args);
+/** @param {Pick<Needs, 'passwords'>} needs @param {string} password @returns {AskContact} */
+export function bindPassword(needs, password) {
+  return (...args) => askWithPassword(needs, password, ...args);
 }
 
-/** Sends a test page, never twice. Resolves with the reason if that has failed. @param {Talk} talk @param {string} method @returns {Promise<string>} */
-export function sendTestPage(talk, method) {
+/** Sends a test page, never twice. Resolves with the reason if that has failed. @param {Session} session @param {string} method @returns {Promise<string>} */
+export function sendTestPage(session, method) {
   return new Promise((resolve) => {
     const lost = () => resolve('There is no connection to the server. Try again.');
     const done = (/** @type {Reply} */ reply) => {
       const [, , , , outcome, reason] = reply.fields ?? [];
       resolve(explain(reply, PASSWORD_REFUSALS) || (outcome === 'accepted' ? '' : `The test page failed: ${reason}.`));
     };
-    if (talk.isIn) talk.ask(['contact', 'test', method], done, { isOnce: true, lost });
+    if (session.isLoggedIn) session.ask(['contact', 'test', method], done, { isOnce: true, lost });
     else lost();
   });
 }

@@ -6,6 +6,10 @@ import { button, el, put, sync } from '../../widgets/dom.js';
 import { METHOD_NAMES, describeContact, isRecentTest, listContacts } from './contacts.js';
 import { makeConfirmation, makeRemoval, makeSteps } from './steps.js';
 
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Row } from '../../widgets/dom.js' */
+
 /** @type {Texts} */
 const SUITS = {
   ntfy: 'Wakes a silenced Android phone. A silenced iPhone rings once.',
@@ -15,8 +19,8 @@ const SUITS = {
 const NO_SERVICES =
   'This server has no app for paging yet. Ask the operator to set oncall.ntfy or oncall.pushover. Admins find the steps under “Get started”.';
 
-/** @param {Talk} talk */
-export function openPhoneGuide(talk) {
+/** @param {Needs} needs */
+export function openPhoneGuide(needs) {
   const list = el('ul', { className: 'methods', ariaLabel: 'Methods' });
   const status = el('p', { className: 'hint', role: 'status' }, 'Loading…');
 
@@ -24,7 +28,7 @@ export function openPhoneGuide(talk) {
   const pane = el('div', { className: 'phone-steps' });
 
   async function load() {
-    const { services, contacts, problem } = await listContacts(talk);
+    const { services, contacts, problem } = await listContacts(needs.session);
     put(status, problem || (services.size ? '' : NO_SERVICES));
     if (problem) return;
     services.set('push', '');
@@ -40,8 +44,8 @@ export function openPhoneGuide(talk) {
   }
 
   function onChange() {
-    talk.schedule.refresh();
-    talk.shell.changed();
+    needs.onPhonesChanged();
+    needs.changed();
     return load();
   }
 
@@ -59,7 +63,7 @@ export function openPhoneGuide(talk) {
     /** @param {string} label @param {(guide: import('./steps.js').Guide) => Node[]} make */
     function action(label, make) {
       function onclick() {
-        pane.replaceChildren(...make({ talk, method, onChange, onDone }));
+        pane.replaceChildren(...make({ needs, method, onChange, onDone }));
         item.append(pane);
         item.scrollIntoView({ block: 'start' });
       }

@@ -7,6 +7,9 @@ import { onSubmit } from '../../widgets/forms.js';
 import { parseContacts } from './contacts.js';
 import { drawTopic } from './topic.js';
 
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+
 /** @typedef {import('./contacts.js').Contact} Contact */
 /** @typedef {import('./contacts.js').AskContact} AskContact */
 
@@ -94,17 +97,17 @@ export function makePhoneCheck({ onChange, onDone }, ask, phones, labels) {
 /**
  * Asks whether a device was lost, if the account has phones that ring. A new password leaves them unconfirmed, but signing out one device
  * does not.
- * @param {Talk} talk @param {AskContact} ask
+ * @param {Needs} needs @param {AskContact} ask
  * @param {{ onDone(): void, onProblem(): void }} caller is told when the phones are confirmed, or cannot be listed
  */
-export async function askAboutLostDevice(talk, ask, caller) {
-  const { me } = talk;
+export async function askAboutLostDevice(needs, ask, caller) {
+  const name = needs.keep.get('name');
   const { contacts, problem } = parseContacts(await ask());
   const phones = [...contacts].filter(([method, { state }]) => method in ADDRESS_NAMES && state !== 'disabled');
-  if (talk.me !== me) return;
+  if (needs.keep.get('name') !== name) return;
   if (problem) caller.onProblem();
   if (!phones.length) return;
-  const onChange = () => talk.me && talk.schedule.refresh();
+  const onChange = needs.onPhonesChanged;
   function onDone() {
     dialog.close();
     onChange();

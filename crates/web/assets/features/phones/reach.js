@@ -1,8 +1,11 @@
 // @ts-check
 // How a room can page the people in its schedule. Pure.
 
-import { query } from '../oncall/requests.js';
 import { METHOD_NAMES, formatTestDate } from './contacts.js';
+import { query } from '../../store/requests.js';
+
+/** @import { Session } from '../../connection/session.js' */
+/** @import { Texts } from '../../connection/wire.js' */
 
 const NO_PHONE = 'No phone';
 
@@ -15,21 +18,21 @@ const NO_PHONE = 'No phone';
 
 const splitList = (field = '') => (field ? field.split(',') : []);
 
-/** Resolves with nothing if the server does not say. @param {Talk} talk @param {string} room @returns {Promise<Reach | undefined>} */
-export async function fetchReach(talk, room) {
-  const { fields, data } = await query(talk, ['contact', room]);
+/** Resolves with nothing if the server does not say. @param {Session} session @param {string} room @returns {Promise<Reach | undefined>} */
+export async function fetchReach(session, room) {
+  const { fields, data } = await query(session, ['contact', room]);
   const times = data.filter(([word]) => word === 'reach_tested');
   const timesOf = (/** @type {string} */ name) => Object.fromEntries(times.filter((line) => line[1] === name).map((line) => line.slice(2)));
   const people = data
     .filter(([word]) => word === 'reach')
     .map(([, name, methods, tested]) => ({ name, methods: splitList(methods), tested: splitList(tested), testedAt: timesOf(name) }));
   const isListed = fields?.[3] === 'listed';
-  return fields && { isListed, services: splitList(fields[4]), people, findings: await fetchFindings(talk, room) };
+  return fields && { isListed, services: splitList(fields[4]), people, findings: await fetchFindings(session, room) };
 }
 
-/** @param {Talk} talk @param {string} room @returns {Promise<Finding[]>} */
-async function fetchFindings(talk, room) {
-  const { data } = await query(talk, ['contact', room, 'verdict']);
+/** @param {Session} session @param {string} room @returns {Promise<Finding[]>} */
+async function fetchFindings(session, room) {
+  const { data } = await query(session, ['contact', room, 'verdict']);
   return data.filter(([word]) => word === 'finding').map(([, level, cause, remedy]) => ({ isProblem: level !== 'warning', cause, remedy }));
 }
 

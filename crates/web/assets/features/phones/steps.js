@@ -1,15 +1,16 @@
 // @ts-check
 // What the phone guide shows for one method: the steps that set it up and test it, and the forms that confirm and remove it.
 
-import { passwordField } from '../login/password-field.js';
-import { LAST_WAY_WARNING, listDevices } from '../devices/devices.js';
+import { LAST_WAY_WARNING, listDevices } from '../../store/devices.js';
 import { button, el, put } from '../../widgets/dom.js';
 import { onSubmit, textField } from '../../widgets/forms.js';
 import { askWithPassword, bindPassword, listContacts, parseContacts, sendTestPage } from './contacts.js';
 import { makePhoneCheck } from './lost-device.js';
 import { drawTopic } from './topic.js';
 
-/** `onChange` is called when the method's state has changed, and `onDone` folds what is shown. @typedef {{ talk: Talk, method: string, onChange(): void, onDone(): void }} Guide */
+/** @import { Needs } from './index.js' */
+
+/** `onChange` is called when the method's state has changed, and `onDone` folds what is shown. @typedef {{ needs: Needs, method: string, onChange(): void, onDone(): void }} Guide */
 
 const POLL_INTERVAL = 1500;
 
@@ -38,10 +39,10 @@ const step = (title, ...parts) => el('li', {}, el('h3', {}, title), ...parts);
 
 /**
  * Makes a form that needs the password. What `send` resolves with replaces the form, unless that is a problem.
- * @param {Talk} talk @param {string} action @param {Node[]} parts @param {(password: string) => Promise<string | Node[]>} send
+ * @param {Needs} needs @param {string} action @param {Node[]} parts @param {(password: string) => Promise<string | Node[]>} send
  */
-function passwordForm(talk, action, parts, send) {
-  const password = passwordField(talk, ['phones']);
+function passwordForm(needs, action, parts, send) {
+  const password = needs.passwords.makeField(['phones']);
   const [submit, error] = [el('button', {}, action), el('p', { className: 'error', role: 'alert' })];
   const form = el('form', {}, ...parts, password.row, error, submit);
   onSubmit(form, submit, error, async () => {
@@ -56,16 +57,16 @@ function passwordForm(talk, action, parts, send) {
 }
 
 /** @param {Guide} guide @param {boolean} exists */
-function topicStep({ talk, onChange }, exists) {
+function topicStep({ needs, onChange }, exists) {
   let hasTopic = exists;
   return step(
     'Subscribe to your topic',
-    passwordForm(talk, exists ? 'Show my topic' : 'Create my topic', [], async (password) => {
-      const { problem } = hasTopic ? { problem: '' } : await askWithPassword(talk, password, 'ntfy');
+    passwordForm(needs, exists ? 'Show my topic' : 'Create my topic', [], async (password) => {
+      const { problem } = hasTopic ? { problem: '' } : await askWithPassword(needs, password, 'ntfy');
       if (problem) return problem;
       hasTopic = true;
       onChange();
-      return drawTopic(bindPassword(talk, password));
+      return drawTopic(bindPassword(needs, password));
     }),
   );
 }
@@ -73,10 +74,10 @@ function topicStep({ talk, onChange }, exists) {
 /** @param {Guide} guide @returns {HTMLFormElement} */
 function keyForm(guide) {
   const key = textField('User key', { required: true, autocapitalize: 'none', spellcheck: false }, 'The app shows it in its settings.');
-  return passwordForm(guide.talk, 'Save key', [key.row], async (password) => {
+  return passwordForm(guide.needs, 'Save key', [key.row], async (password) => {
     const typed = key.input.value.trim();
     if (!/^[A-Za-z0-9]{30}$/.test(typed)) return 'A user key has 30 letters and digits.';
-    const { problem } = await askWithPassword(guide.talk, password, 'pushover', typed);
+    const { problem } = await askWithPassword(guide.needs, password, 'pushover', typed);
     guide.onChange();
     return problem || [savedKey(guide)];
   });
@@ -95,7 +96,7 @@ function savedKey(guide) {
 }
 
 /** @param {Guide} guide */
-function testStep({ talk, method, onChange }) {
+function testStep({ needs, method, onChange }) {
   const send = el('button', { className: 'main' }, 'Send a test page');
   const [progress, error] = [el('p', { role: 'status' }), el('p', { className: 'error', role: 'alert' })];
   const form = el('form', {}, send, progress, error);
@@ -104,7 +105,7 @@ function testStep({ talk, method, onChange }) {
   /** @param {number} test @param {string} [before] when the method was last tested */
   async function awaitAcknowledgement(test, before) {
     while (form.isConnected && test === tests) {
-      const tested = (await listContacts(talk)).contacts.get(method)?.tested;
+      const tested = (await listContacts(needs.session)).contacts.get(method)?.tested;
       if (tested && tested !== before && test === tests) {
         progress.className = 'tested';
         onChange();
@@ -115,13 +116,13 @@ function testStep({ talk, method, onChange }) {
   }
 
   onSubmit(form, send, error, async () => {
-    if (method === 'push' && !talk.push.isSubscribed) return 'Turn on notifications in this browser first.';
+    if (method === 'push' && !needs.notifications.push.isSubscribed) return 'Turn on notifications in this browser first.';
     tests++;
     progress.className = '';
     put(progress, 'Sending…');
     progress.scrollIntoView({ block: 'center' });
-    const before = await listContacts(talk);
-    const problem = before.problem || (await sendTestPage(talk, method));
+    const before = await listContacts(needs.session);
+    const problem = before.problem || (await sendTestPage(needs.session, method));
     put(progress, problem ? '' : 'Sent. Waiting for you to tap Acknowledge…');
     if (!problem) awaitAcknowledgement(tests, before.contacts.get(method)?.tested);
     return problem;
@@ -155,11 +156,11 @@ export function makeSteps(guide, exists) {
 /** @param {Guide} guide */
 export function makeRemoval(guide) {
   const warning = el('p', { className: 'caution', role: 'alert' });
-  listDevices(guide.talk).then(({ devices }) =>
+  listDevices(guide.needs.session).then(({ devices }) =>
     put(warning, devices.some(({ id, isLast }) => id === guide.method && isLast) ? LAST_WAY_WARNING : ''),
   );
-  const form = passwordForm(guide.talk, 'Remove', [el('p', {}, 'This phone will get no more pages.'), warning], async (password) => {
-    const { problem } = await askWithPassword(guide.talk, password, 'remove', guide.method);
+  const form = passwordForm(guide.needs, 'Remove', [el('p', {}, 'This phone will get no more pages.'), warning], async (password) => {
+    const { problem } = await askWithPassword(guide.needs, password, 'remove', guide.method);
     if (!problem) guide.onDone();
     return problem || [];
   });
@@ -168,17 +169,17 @@ export function makeRemoval(guide) {
 
 /** @param {Guide} guide */
 export function makeConfirmation(guide) {
-  const { talk, method } = guide;
+  const { needs, method } = guide;
   const form = passwordForm(
-    guide.talk,
+    guide.needs,
     'Confirm',
     [el('p', {}, 'Whoever knew your old password could have added this phone.')],
     async (password) => {
-      const { contacts, problem } = parseContacts(await askWithPassword(talk, password));
+      const { contacts, problem } = parseContacts(await askWithPassword(needs, password));
       const contact = contacts.get(method);
       if (!contact?.address) return problem || 'This phone was removed meanwhile.';
       return [
-        makePhoneCheck(guide, bindPassword(talk, password), [[method, contact]], { confirm: 'It is mine', lost: 'A device was lost' }),
+        makePhoneCheck(guide, bindPassword(needs, password), [[method, contact]], { confirm: 'It is mine', lost: 'A device was lost' }),
       ];
     },
   );

@@ -2,9 +2,9 @@
 // Shows the account's ntfy topic, so that a phone can subscribe to it.
 
 import { el } from '../../widgets/dom.js';
-import { copyBox } from '../integrations/recipe-view.js';
 import { parseContacts } from './contacts.js';
 import { drawQrCode } from './qr-code.js';
+import { copyBox } from '../../widgets/secrets.js';
 
 /** Resolves with what to show, or with a problem. @param {import('./contacts.js').AskContact} ask @returns {Promise<string | Node[]>} */
 export async function drawTopic(ask) {

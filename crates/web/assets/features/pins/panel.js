@@ -2,35 +2,41 @@
 // The button in a room's header that counts its pins, and the dialog that shows them.
 
 import { showDialog } from '../../widgets/dialogs.js';
-import { $, button, el, makeItem, put, sync, updateItem } from '../../widgets/dom.js';
+import { $, button, el, put, putAttribute, sync } from '../../widgets/dom.js';
+
+/** @import { Line } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { Row } from '../../widgets/dom.js' */
+/** @import { Gallery } from '../../widgets/panes.js' */
 
 /** @param {number} time */
 const formatTime = (time) => new Date(time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
 
 /**
  * Returns the function that draws the button and the dialog.
- * @param {Talk} talk @param {Acts} acts @param {(gallery: Gallery, item: Item) => Node} showFile
+ * @param {Needs} needs
  */
-export function setUpPins(talk, { go }, showFile) {
+export function setUpPins(needs) {
+  const { go, rows } = needs;
   /** @type {{ room: string, dialog: HTMLDialogElement, notice: HTMLElement, list: HTMLElement, empty: HTMLElement } | undefined} */
   let shown;
 
   /** @type {Gallery} */
   const gallery = {
     get log() {
-      const lines = talk.pins.linesOf(shown?.room ?? '');
+      const lines = needs.pins.linesOf(shown?.room ?? '');
       return { lines, about: new Map(lines.map((line) => [line.id, line])) };
     },
     part: () => shown?.dialog ?? document.body,
   };
 
   $('pins').onclick = () => {
-    const room = talk.open;
+    const room = needs.chats.open;
     const notice = el('p', { className: 'caution', role: 'status' });
     const list = el('ul', { ariaLabel: 'Pinned messages' });
     const empty = el('p', { className: 'hint' });
     shown = { room, notice, list, empty, dialog: showDialog('pins wide', `Pinned in ${room}`, notice, list, empty) };
-    talk.pins.refresh(room);
+    needs.pins.refresh(room);
     draw();
   };
 
@@ -46,33 +52,33 @@ export function setUpPins(talk, { go }, showFile) {
     unpin.onclick = () => {
       // The row is about to disappear.
       shown?.dialog.querySelector('button')?.focus();
-      talk.pins.setPinned(room, id, false);
+      needs.pins.setPinned(room, id, false);
     };
-    return el('li', {}, makeItem(line, room), el('div', { className: 'buttons' }, jump, unpin));
+    return el('li', {}, rows.make(line, room), el('div', { className: 'buttons' }, jump, unpin));
   }
 
   /** @param {Row} row @param {Line} line */
   function updateRow({ firstChild: message, lastChild: buttons }, line) {
-    updateItem(
+    rows.update(
       message,
-      { ...line, displayName: talk.people.get(line.from).displayName, isBot: talk.traits.isBot(line.from) },
-      talk.me,
-      (item) => showFile(gallery, item),
+      { ...line, displayName: needs.people.get(line.from).displayName, isBot: needs.traits.isBot(line.from) },
+      needs.me,
+      (item) => needs.attachments.showFile(gallery, item),
     );
     put(message.getElementsByTagName('time')[0], formatTime(line.time));
-    buttons.lastChild.hidden = !talk.pins.isCurrent(line.to);
+    buttons.lastChild.hidden = !needs.pins.isCurrent(line.to);
   }
 
   /** @param {NonNullable<typeof shown>} parts */
   function drawDialog({ room, notice, list, empty }) {
-    const { pins } = talk;
+    const { pins } = needs;
     const lines = pins.linesOf(room);
     const hasCopy = pins.rooms.has(room);
-    const isDown = !talk.isIn || !talk.hasQuorum;
+    const isDown = !needs.session.isServed;
     const why = isDown ? 'The servers are out of reach, so it may be out of date.' : 'Checking for changes…';
     put(notice, hasCopy && !pins.isCurrent(room) ? `Saved copy from ${formatTime(pins.savedAt(room))}. ${why}` : '');
     const items = lines.map((line) => ({ key: `${line.id}`, ...line })).reverse();
-    talk.outbox.preview(items);
+    needs.outbox.preview(items);
     sync(list, items, makeRow, updateRow);
     if (hasCopy || pins.isCurrent(room))
       put(
@@ -83,12 +89,13 @@ export function setUpPins(talk, { go }, showFile) {
   }
 
   function draw() {
-    const { open, pins } = talk;
+    const { pins } = needs;
+    const { open } = needs.chats;
     const canPin = open.startsWith('#');
     const count = pins.linesOf(open).length;
-    $('app').classList.toggle('pinning', canPin);
+
     $('pins').hidden = !canPin && !count;
-    $('pins').ariaLabel = `Pinned messages${count ? `: ${count}` : ''}`;
+    putAttribute($('pins'), 'aria-label', `Pinned messages${count ? `: ${count}` : ''}`);
     put($('pins').lastChild, `${count || ''}`);
     if (shown?.room !== open) shown?.dialog.close();
     if (shown?.dialog.open) drawDialog(shown);

@@ -8,14 +8,42 @@
 import { message } from '../../connection/wire.js';
 import { LIMITS } from '../../store/action-limits.js';
 import { readFileEvent } from '../../store/log.js';
-import { explain } from '../../store/people/requests.js';
+import { explain } from '../../store/requests.js';
 import { listSavedRooms, loadCurrentAt, loadPins, saveCurrentAt, savePins } from './saved-pins.js';
+
+/** @import { Reply } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+/** @import { RoomPins } from './saved-pins.js' */
+/** @import { ActionKind } from '../../store/action-types.js' */
+/** @import { Attached, Item, Mark } from '../../store/item-types.js' */
+
+/**
+ * A `pins` request without a reply, and the changes that events have reported since it was sent.
+ * @typedef {object} PinFetch
+ * @property {string} room
+ * @property {Set<number>} pinned
+ * @property {Set<number>} unpinned
+ * @property {Map<number, string>} edited
+ * @property {Map<number, Attached>} files
+ * @property {string} [topicBy]
+ */
 
 /** After a login, this many rooms are fetched one after the other, and the rest at the interval. */
 const BURST = 10;
 const FETCH_EVERY = 2000;
 /** While all copies are current, their time is renewed this often. */
 const STAMP_EVERY = 60_000;
+
+/** @type {Mark} */
+const PINNED = { look: 'pinmark', icon: 'pin', label: 'Pinned' };
+
+/** @param {Item} item @param {boolean | undefined} isOn */
+export function markPinned(item, isOn) {
+  item.marks = [...(isOn ? [PINNED] : []), ...(item.marks ?? []).filter((mark) => mark !== PINNED)];
+}
+
+/** @param {Item} item */
+export const isMarkedPinned = ({ marks = [] }) => marks.includes(PINNED);
 
 export class Pins {
   /** @type {Map<string, RoomPins>} */
@@ -37,7 +65,10 @@ export class Pins {
       describe: ({ isOn }) => (isOn ? 'Pin a message' : 'Unpin a message'),
       explain: (reply) => explain(reply, { TOO_MANY: 'This room has too many pins. Unpin a message first.' }),
       toRequest: ({ isOn, target = 0 }) => [isOn ? 'pin' : 'unpin', target],
-      preview: (item, { isOn }) => Object.assign(item, { isPinned: isOn, waitingLabel: isOn ? 'pinning…' : 'unpinning…' }),
+      preview(item, { isOn }) {
+        markPinned(item, isOn);
+        item.waitingLabel = isOn ? 'pinning…' : 'unpinning…';
+      },
       onDone: ({ chat, target = 0, isOn }) => {
         if (!isOn) this.onUnpinned(chat, target);
         this.refresh(chat);
@@ -52,17 +83,18 @@ export class Pins {
     },
   };
 
-  /** @param {Talk} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Needs} needs */
+  constructor(needs) {
+    this.needs = needs;
   }
 
   /** Loads the copies that the browser has stored. */
   restore() {
-    const { keep } = this.talk;
+    const { keep } = this.needs;
     for (const room of listSavedRooms(keep)) {
       const pins = loadPins(keep, room);
       if (pins) this.rooms.set(room, pins);
+      if (pins?.lines.length) this.needs.chats.meet(room);
     }
   }
 
@@ -78,12 +110,12 @@ export class Pins {
 
   /** Whether the pins of a room are known to be those of the cluster, and not just a saved copy. @param {string} room */
   isCurrent(room) {
-    return this.talk.isIn && this.talk.hasQuorum && this.checked.has(room);
+    return this.needs.session.isServed && this.checked.has(room);
   }
 
   /** Returns the last time at which the copy of a room was known to be current. @param {string} room */
   savedAt(room) {
-    return Math.max(this.rooms.get(room)?.savedAt ?? 0, loadCurrentAt(this.talk.keep));
+    return Math.max(this.rooms.get(room)?.savedAt ?? 0, loadCurrentAt(this.needs.keep));
   }
 
   /** Events may have been missed, so all rooms are fetched again. */
@@ -96,7 +128,7 @@ export class Pins {
   /** Fetches the pins of a room as soon as possible. @param {string} room */
   refresh(room) {
     this.urgent.add(room);
-    this.talk.shell.changed();
+    this.needs.changed();
   }
 
   /** Removes the copy of a room that the account is no longer in. @param {string} room */
@@ -110,13 +142,13 @@ export class Pins {
   /** The chats were listed. The account may have left rooms while this device was away. */
   onListed() {
     for (const room of this.rooms.keys()) {
-      if (!this.talk.chats.listed.has(room)) this.drop(room);
+      if (!this.needs.chats.listed.has(room)) this.drop(room);
     }
   }
 
   /** @param {string} room */
   save(room) {
-    const { keep, me } = this.talk;
+    const { keep, me } = this.needs;
     if (keep.get('name') === me) savePins(keep, room, this.rooms.get(room));
   }
 
@@ -126,25 +158,26 @@ export class Pins {
   }
 
   listUnchecked() {
-    return [...this.talk.chats.listed].filter((name) => name.startsWith('#') && !this.checked.has(name));
+    return [...this.needs.chats.listed].filter((name) => name.startsWith('#') && !this.checked.has(name));
   }
 
   /** Fetches the next room: the open one, those with changes, those that had pins, and then the others. Messages come first. */
   tick() {
-    const { talk } = this;
-    if (this.fetching || !talk.hasQuorum || !talk.chats.isListed || talk.chats.isListing || talk.log?.asked) return;
+    const { needs } = this;
+    if (this.fetching || !needs.session.hasQuorum || !needs.chats.isListed || needs.chats.isListing || needs.logs.shown?.asked) return;
     const unchecked = this.listUnchecked();
-    const first = unchecked.includes(talk.open) ? talk.open : [...this.urgent].find((room) => talk.chats.listed.has(room));
+    const first = unchecked.includes(needs.chats.open) ? needs.chats.open : [...this.urgent].find((room) => needs.chats.listed.has(room));
     if (first) return this.fetch(first);
     if (!unchecked.length) return this.stamp();
     if (this.burstLeft > 0) this.burstLeft--;
-    else if (talk.now - this.fetchedAt < FETCH_EVERY) return;
+    else if (needs.session.now - this.fetchedAt < FETCH_EVERY) return;
     this.fetch(unchecked.find((room) => this.linesOf(room).length) ?? unchecked[0]);
   }
 
   /** Records that all copies are current. */
   stamp() {
-    const { keep, me, now } = this.talk;
+    const { keep, me } = this.needs;
+    const { now } = this.needs.session;
     if (!this.rooms.size || now - this.stampedAt < STAMP_EVERY || keep.get('name') !== me) return;
     this.stampedAt = now;
     saveCurrentAt(keep, Date.now());
@@ -152,18 +185,18 @@ export class Pins {
 
   /** @param {string} room */
   fetch(room) {
-    const { talk } = this;
+    const { needs } = this;
     /** @type {PinFetch} */
     const fetching = { room, pinned: new Set(), unpinned: new Set(), edited: new Map(), files: new Map() };
     this.fetching = fetching;
-    this.fetchedAt = talk.now;
+    this.fetchedAt = needs.session.now;
     this.urgent.delete(room);
-    talk.ask(
+    needs.session.ask(
       ['pins', room],
       (reply) => {
         this.fetching = null;
-        if (talk.chats.listed.has(room)) this.onFetched(fetching, reply);
-        if (room === talk.open) talk.shell.changed();
+        if (needs.chats.listed.has(room)) this.onFetched(fetching, reply);
+        if (room === needs.chats.open) needs.changed();
       },
       { isQuiet: true, lost: () => (this.fetching = null) },
     );
@@ -176,7 +209,7 @@ export class Pins {
     if (code) return;
     const fetched = data.map(message);
     const lines = fetched
-      .filter(({ id }) => !unpinned.has(id) && !this.talk.logs.erased.includes(id))
+      .filter(({ id }) => !unpinned.has(id) && !this.needs.logs.erased.includes(id))
       .map((line) => ({ ...line, text: edited.get(line.id) ?? line.text, ...(files.has(line.id) && { file: files.get(line.id) }) }));
     this.rooms.set(room, { lines, savedAt: Date.now(), topicBy: topicBy ?? fields?.[4] ?? 'owner' });
     this.save(room);
@@ -230,7 +263,7 @@ export class Pins {
 
   /** @param {string} room @param {number} id @param {boolean} isPinned */
   setPinned(room, id, isPinned) {
-    this.talk.outbox.add({ kind: 'pin', chat: room, target: id, isOn: isPinned });
+    this.needs.outbox.add({ kind: 'pin', chat: room, target: id, isOn: isPinned });
   }
 
   /** Whether all members may set the topic of a room. @param {string} room */

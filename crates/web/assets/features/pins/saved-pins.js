@@ -1,6 +1,15 @@
 // @ts-check
 // The copies of pinned messages in the browser's storage, one entry for each room.
 
+/** @import { Line } from '../../connection/wire.js' */
+/** @import { Attached } from '../../store/item-types.js' */
+/** @import { Keep } from '../../store/keep.js' */
+
+/**
+ * The pinned messages of a room as of the time `savedAt`, and who may set its topic.
+ * @typedef {{ lines: (Line & { file?: Attached })[], savedAt: number, topicBy: string }} RoomPins
+ */
+
 const PREFIX = 'pins ';
 /** The last time at which all copies were known to be current. */
 const CURRENT_AT = 'pinsCurrentAt';

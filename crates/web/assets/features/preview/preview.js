@@ -4,6 +4,9 @@
 import { message } from '../../connection/wire.js';
 import { Log, view } from '../../store/log.js';
 
+/** @import { Line } from '../../connection/wire.js' */
+/** @import { Needs } from './index.js' */
+
 /** So many messages are fetched on each side, in the room and in the thread. */
 const SIDE = 25;
 /** Only members are told of changes, so the messages are fetched again after this time. */
@@ -13,9 +16,9 @@ export class Preview {
   /** @type {{ room: string, id: number, log: Log, replies: Set<number>, askedAt: number, isLoaded: boolean } | undefined} */
   #shown;
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Needs} needs */
+  constructor(needs) {
+    this.needs = needs;
   }
 
   /** Shows a message, or none. @param {string} [room] @param {number} [id] */
@@ -32,7 +35,7 @@ export class Preview {
   listItems(now) {
     if (!this.#shown) return [];
     const { log, replies } = this.#shown;
-    return view(log, [], this.talk.me, undefined, now).map((item, at, items) => {
+    return view(log, [], this.needs.me, undefined, now).map((item, at, items) => {
       const isReply = replies.has(item.id);
       const key = item.day ? `${item.key} ${items[at + 1].id}` : item.key;
       return { ...item, key, isReply, isNext: item.isNext && isReply === replies.has(items[at - 1]?.id) };
@@ -51,8 +54,8 @@ export class Preview {
 
   tick() {
     const shown = this.#shown;
-    if (!shown || this.talk.now - shown.askedAt < FRESH_FOR) return;
-    shown.askedAt = this.talk.now;
+    if (!shown || this.needs.session.now - shown.askedAt < FRESH_FOR) return;
+    shown.askedAt = this.needs.session.now;
     this.#fetchAround('thread', shown.id, shown.id, (found, fields) => {
       // The address may name a message of another chat.
       const thread = found.filter(({ to }) => to === shown.room);
@@ -73,8 +76,8 @@ export class Preview {
    */
   #fetchAround(op, subject, id, done) {
     const how = this.isLoaded ? 'poll' : 'ask';
-    this.talk[how]([op, subject, id + 1, SIDE + 1], (older) => {
-      this.talk[how]([op, subject, `>${id}`, SIDE], ({ code, data, fields = [] }) => {
+    this.needs.session[how]([op, subject, id + 1, SIDE + 1], (older) => {
+      this.needs.session[how]([op, subject, `>${id}`, SIDE], ({ code, data, fields = [] }) => {
         done(code || older.code ? [] : [...older.data, ...data].map(message), fields);
       });
     });

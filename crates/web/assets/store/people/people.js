@@ -6,7 +6,22 @@
 
 import { asText, inside } from '../../connection/wire.js';
 import { matchesPerson } from '../names.js';
-import { submit } from './requests.js';
+import { submit } from '../requests.js';
+
+/** @import { Reply, Texts } from '../../connection/wire.js' */
+/** @import { Store } from '../store.js' */
+
+/**
+ * An account as `people` and `whois` describe it.
+ * @typedef {object} Person
+ * @property {string} name
+ * @property {string} displayName
+ * @property {boolean} isAdmin
+ * @property {boolean} isSuspended
+ * @property {number} pausedUntil It is 0 unless its notifications are paused.
+ * @property {string} [picture] The hash of its picture. It is empty if there is none, and missing until that is known.
+ * @property {{ text: string, until: number }} [status] `until` is `Infinity` if it has no end.
+ */
 
 /** One `whois` takes at most this many names. */
 const BATCH = 100;
@@ -48,17 +63,19 @@ export class People {
   /** The names that a view has shown since their last lookup. No draw may come when they get old. @type {Set<string>} */
   shown = new Set();
   isAsking = false;
-  /** Grows whenever a display name or a picture changes. */
-  version = 0;
+  /** The display names that are known. It is replaced when one changes, so a view that shows names can take it as an input. @type {Readonly<Texts>} */
+  names = Object.freeze({});
+  /** The same for the hashes of pictures. @type {Readonly<Texts>} */
+  pictures = Object.freeze({});
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'chats' | 'keep' | 'logs' | 'me' | 'session'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /** Loads the display names that the browser has stored. */
   restore() {
-    for (const [name, displayName] of this.talk.keep.get('people', []))
+    for (const [name, displayName] of this.store.keep.get('people', []))
       this.cache.set(name, { person: unknownPerson(name, displayName), fetchedAt: -Infinity });
   }
 
@@ -71,7 +88,7 @@ export class People {
 
   /** @param {string} name */
   #isOld(name) {
-    return this.talk.now - (this.cache.get(name)?.fetchedAt ?? -Infinity) >= FRESH_FOR;
+    return this.store.session.now - (this.cache.get(name)?.fetchedAt ?? -Infinity) >= FRESH_FOR;
   }
 
   /** Whether an account has been looked up. @param {string} name */
@@ -104,12 +121,12 @@ export class People {
 
   /** Sends the next lookup. Replies come in order, so it waits until the messages of the open chat have arrived. */
   tick() {
-    const { talk } = this;
+    const { store } = this;
     for (const name of this.shown) if (this.#isOld(name) && this.shown.delete(name)) this.refresh([name]);
-    if (this.isAsking || !this.wanted.size || !talk.chats.isListed || talk.log?.asked) return;
+    if (this.isAsking || !this.wanted.size || !store.chats.isListed || store.logs.shown?.asked) return;
     const names = [...this.wanted].slice(0, BATCH);
     this.isAsking = true;
-    talk.poll(
+    store.session.poll(
       ['whois', ...names],
       (reply) => {
         this.isAsking = false;
@@ -128,7 +145,7 @@ export class People {
   async lookUp(names) {
     for (let at = 0; at < names.length; at += BATCH) {
       const batch = names.slice(at, at + BATCH);
-      this.onLookup(batch, await submit(this.talk, ['whois', ...batch]));
+      this.onLookup(batch, await submit(this.store.session, ['whois', ...batch]));
     }
   }
 
@@ -150,27 +167,36 @@ export class People {
 
   /** @param {Person[]} people */
   update(people) {
-    const { keep, me, now } = this.talk;
+    const { keep, me } = this.store;
+    const { now } = this.store.session;
     const hasNewName = people.some(({ name, displayName }) => displayName !== this.peek(name));
     const hasNewPicture = people.some(({ name, picture }) => picture !== this.cache.get(name)?.person.picture);
-    this.version += Number(hasNewName || hasNewPicture);
     for (const person of people) {
       this.cache.delete(person.name);
       this.cache.set(person.name, { person, fetchedAt: now });
     }
     for (const name of [...this.cache.keys()].slice(0, -CACHED_MAX)) this.cache.delete(name);
-    if (!hasNewName || keep.get('name') !== me) return;
-    const named = [...this.cache.values()].filter(({ person }) => person.displayName).slice(-STORED_MAX);
+    if (hasNewPicture) this.pictures = this.#tabulate('picture');
+    if (!hasNewName) return;
+    this.names = this.#tabulate('displayName');
+    const all = [...this.cache.values()].filter(({ person }) => person.displayName);
+    if (keep.get('name') !== me) return;
+    const named = all.slice(-STORED_MAX);
     keep.set('people', named.length ? named.map(({ person }) => [person.name, person.displayName]) : undefined);
+  }
+
+  /** @param {'displayName' | 'picture'} field */
+  #tabulate(field) {
+    return Object.freeze(Object.fromEntries(Array.from(this.cache, ([name, { person }]) => [name, person[field] ?? ''])));
   }
 
   /** Asks the server for accounts whose names contain a text. `found` gets the names of each page. @param {string} typed @param {(names: string[]) => void} found */
   search(typed, found) {
-    const { talk } = this;
+    const { store } = this;
     const text = asText(typed);
     if (!text || text.startsWith('>')) return;
     const askFrom = (/** @type {string} */ after, /** @type {number} */ pagesLeft) => {
-      talk.ask(
+      store.session.ask(
         ['people', ...(after ? [`>${after}`] : []), text],
         ({ data, fields }) => {
           const names = this.learn(data).map(({ name }) => name);

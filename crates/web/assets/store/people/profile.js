@@ -5,7 +5,12 @@ import { countDown } from '../../connection/durations.js';
 import { LIMITS, RAN_OUT } from '../action-limits.js';
 import { asDisplayName, checkDisplayName } from '../names.js';
 import { isQuiet, parseQuietHours, printQuietHours } from './quiet-hours.js';
-import { explain } from './requests.js';
+import { explain } from '../requests.js';
+
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { ActionKind } from '../action-types.js' */
+/** @import { QuietHours } from './quiet-hours.js' */
+/** @import { Store } from '../store.js' */
 
 /** A device announces resets only if the newest is more recent than this. The settings always list them. */
 const ANNOUNCED_FOR = 30 * 86_400_000;
@@ -28,9 +33,9 @@ export class Profile {
   /** The resets of the password, the oldest first. @type {{ by: string, time: number }[]} */
   resets = [];
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'keep' | 'me' | 'outbox' | 'people' | 'session'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /** The outbox's row for the settings. @returns {Record<string, ActionKind>} */
@@ -55,8 +60,8 @@ export class Profile {
 
   /** Fetches the profile. @param {() => void} [done] is also called if no reply comes */
   fetch(done) {
-    const { talk } = this;
-    talk.ask(
+    const { store } = this;
+    store.session.ask(
       ['profile'],
       ({ code, data }) => {
         if (!code) this.learn(data);
@@ -68,7 +73,7 @@ export class Profile {
 
   /** Stores the reply to `profile`. @param {string[][]} data */
   learn(data) {
-    const { people, me } = this.talk;
+    const { people, me } = this.store;
     const settings = new Map(data.filter(([word]) => word === 'profile').map(([, what, value]) => [what, value]));
     this.displayName = settings.get('name') ?? '';
     this.isAdmin = settings.get('role') === 'admin';
@@ -87,9 +92,9 @@ export class Profile {
 
   /** Changes a setting, and resolves with the reason if that has failed. @param {string} what @param {string[]} fields */
   async set(what, ...fields) {
-    const { problem } = await this.talk.outbox.submit({ kind: 'profile', chat: '', value: what, fields });
-    if (!problem && what === 'status') this.talk.people.lookUp([this.talk.me]);
-    if (!problem && this.talk.isIn) await new Promise((resolve) => this.fetch(() => resolve('')));
+    const { problem } = await this.store.outbox.submit({ kind: 'profile', chat: '', value: what, fields });
+    if (!problem && what === 'status') this.store.people.lookUp([this.store.me]);
+    if (!problem && this.store.session.isLoggedIn) await new Promise((resolve) => this.fetch(() => resolve('')));
     return problem;
   }
 
@@ -114,11 +119,11 @@ export class Profile {
   unseenResets(now = Date.now()) {
     const newest = this.resets.at(-1);
     if (!newest || now - newest.time > ANNOUNCED_FOR) return [];
-    const seenUntil = this.talk.keep.get('seenReset', 0);
+    const seenUntil = this.store.keep.get('seenReset', 0);
     return this.resets.filter(({ time }) => time > seenUntil);
   }
 
   dismissResets() {
-    this.talk.keep.set('seenReset', this.resets.at(-1)?.time);
+    this.store.keep.set('seenReset', this.resets.at(-1)?.time);
   }
 }

@@ -1,7 +1,12 @@
 // @ts-check
 // Daily quiet hours and pauses: their format in the protocol, when they apply, and how their end is worded. Pure.
 
-import { clock } from '../log.js';
+import { clock } from '../dates.js';
+
+/**
+ * Daily quiet hours. `from` and `until` are times of day as `HH:MM` in the time zone `zone`.
+ * @typedef {{ from: string, until: string, zone: string }} QuietHours
+ */
 
 /** A pause until tomorrow ends at this hour. */
 const MORNING = 9;

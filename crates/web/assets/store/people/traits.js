@@ -4,6 +4,8 @@
 
 import { inside } from '../../connection/wire.js';
 
+/** @import { Store } from '../store.js' */
+
 /** One request takes at most this many names. */
 const BATCH = 100;
 const FRESH_FOR = 600_000;
@@ -22,15 +24,15 @@ export class Traits {
   wanted = new Set();
   isAsking = false;
 
-  /** @param {Store} talk */
-  constructor(talk) {
-    this.talk = talk;
+  /** @param {Pick<Store, 'chats' | 'logs' | 'session'>} store */
+  constructor(store) {
+    this.store = store;
   }
 
   /** Whether an account is known to have a trait. @param {string} name @param {'bot' | 'program' | 'alias' | 'newcomer' | 'company'} trait */
   has(name, trait) {
     const entry = this.cache.get(name);
-    if (!entry || this.talk.now - entry.fetchedAt >= FRESH_FOR) this.refresh([name]);
+    if (!entry || this.store.session.now - entry.fetchedAt >= FRESH_FOR) this.refresh([name]);
     return Boolean(entry?.words.includes(trait));
   }
 
@@ -53,11 +55,11 @@ export class Traits {
 
   /** Sends the next lookup, once the messages of the open chat have arrived. */
   tick() {
-    const { talk } = this;
-    if (this.isAsking || !this.wanted.size || !talk.chats.isListed || talk.log?.asked) return;
+    const { store } = this;
+    if (this.isAsking || !this.wanted.size || !store.chats.isListed || store.logs.shown?.asked) return;
     const names = [...this.wanted].slice(0, BATCH);
     this.isAsking = true;
-    talk.ask(
+    store.session.ask(
       ['traits', ...names],
       ({ data }) => {
         this.isAsking = false;
@@ -69,7 +71,7 @@ export class Traits {
         for (const name of names) {
           this.wanted.delete(name);
           this.cache.delete(name);
-          this.cache.set(name, { words: found.get(name) ?? [], label: labels.get(name), fetchedAt: talk.now });
+          this.cache.set(name, { words: found.get(name) ?? [], label: labels.get(name), fetchedAt: store.session.now });
         }
         for (const name of [...this.cache.keys()].slice(0, -CACHED_MAX)) this.cache.delete(name);
       },

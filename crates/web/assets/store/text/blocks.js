@@ -5,6 +5,8 @@ import { splitBlock } from './fences.js';
 import { hidden, readInline, verbatim } from './inline.js';
 import { CELLS, readItem, readRow } from './scanner.js';
 
+/** @import { Part } from './text.js' */
+
 /** @typedef {import('./scanner.js').TextLine} TextLine */
 /** Makes the parts for the lines `from` up to `to` of a block. @typedef {(lines: TextLine[], from: number, to: number) => Part[]} ShowLines */
 

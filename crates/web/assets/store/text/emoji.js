@@ -1,6 +1,11 @@
 // @ts-check
 // Emoji by their names, as in `:warning:`. The terminal client reads the same list, `emoji.txt`. Pure.
 
+/**
+ * What a suggestion puts into its field, and its name, if that is another.
+ * @typedef {[text: string, name?: string, availability?: string]} Choice
+ */
+
 /** The most used ones come first. Empty until the list is there. @type {Map<string, string>} */
 export const EMOJI = new Map();
 

@@ -12,6 +12,8 @@ import { LABELLED_LINK, showLabelledLink } from './labelled-links.js';
 import { isUndisguised, readAddress, trimPunctuation } from './links.js';
 import { CJK_PUNCTUATION, UNSPACED } from './scripts.js';
 
+/** @import { Part } from './text.js' */
+
 const WORD_START = String.raw`(?<=^|[\s,([{"'${CJK_PUNCTUATION}])`;
 /** A link to one of this cluster's messages that names no site, such as `/#ops/61`. */
 const MESSAGE_LINK = String.raw`/#[^\s/\x60]{1,200}/\d{1,15}(?![\p{L}\p{N}/])`;

@@ -4,6 +4,8 @@
 import { unturned } from '../../connection/wire.js';
 import { withEmoji } from './emoji.js';
 
+/** @import { Part } from './text.js' */
+
 /** A character of the address. Those that change the direction of writing end it. */
 const IN_URL = String.raw`[^\s()<>\x60\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]`;
 

@@ -4,6 +4,8 @@
 import { inside } from '../../connection/wire.js';
 import { MENTIONS_MAX, locateMentions } from './mentions.js';
 
+/** @import { Part } from './text.js' */
+
 /** A table that was not fenced looks like code, but its mentions count. @param {Exclude<Part, string>} part */
 function mayHaveMentions({ tag, look, code }) {
   if (tag === 'code') return look === 'block' && code === undefined;

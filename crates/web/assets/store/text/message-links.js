@@ -4,6 +4,8 @@
 import { addressOf, messageIn, nameIn } from '../../connection/wire.js';
 import { shape } from './text.js';
 
+/** @import { Part } from './text.js' */
+
 /** So many links of one message get a quote. */
 const QUOTES_MAX = 10;
 /** A text without this has no such link. */

@@ -5,6 +5,9 @@
 import { addressOf, inside } from '../../connection/wire.js';
 import { formatDate } from '../dates.js';
 
+/** @import { Texts } from '../../connection/wire.js' */
+/** @import { Part } from './text.js' */
+
 const TIME = /(\d{4}-\d\d-\d\d) (\d\d:\d\d) UTC/g;
 /** The number in `incident 52`, and each of those in `Open incidents: 52 (triggered), 53 (triggered)`. */
 const INCIDENT = /((?<=\b[Ii]ncidents?:? (?:\d+(?: \([a-z]+\))?, ){0,100})\d+\b)/;

@@ -6,6 +6,26 @@ import { showBlocks } from './blocks.js';
 import { withLocalTimes } from './notices.js';
 import { scan } from './scanner.js';
 
+/** @import { Line } from '../../connection/wire.js' */
+
+/**
+ * A text, or what an element is made of. A `mark`, such as a backtick, is not seen, but copied: no letter is left out. A `width` is in
+ * letters, a `value` the number of an item, and `code` what the button of a block copies. /
+ * @typedef {| string
+ *   | {
+ *       tag: 'a' | 'blockquote' | 'code' | 'div' | 'em' | 'li' | 'ol' | 's' | 'span' | 'strong' | 'table' | 'td' | 'th' | 'tr' | 'ul',
+ *       look?: string,
+ *       link?: string,
+ *       width?: number,
+ *       value?: number,
+ *       title?: string,
+ *       code?: string,
+ *       dir?: string,
+ *       tabIndex?: number,
+ *       inside: Part[],
+ *     }} Part
+ */
+
 /** Up to so many lines are shown. Of more, the first and the last, because an error often stands at the end. */
 const LINES_MAX = 20;
 const FIRST = 10;
