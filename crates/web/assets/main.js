@@ -11,6 +11,7 @@ import { findWorker, startWorker } from './features/notifications/browser-push.j
 import { setUpApp } from './shell/app.js';
 import { Client } from './shell/client.js';
 import { watchRelease } from './shell/release.js';
+import { openDatabase } from './store/copy/database.js';
 import { Keep } from './store/keep.js';
 
 /** The pause between two draws, in which the first is painted and a run of replies is read. */
@@ -42,6 +43,7 @@ const client = new Client({
   link,
   site,
   createKey,
+  openDatabase,
   changed,
   showNotice: (text) => app.showNotice(text),
   write: (line) => connection.write(line),

@@ -13,6 +13,7 @@ import { clearWorker } from './features/notifications/browser-push.js';
 import { fetchSites } from './connection/addresses.js';
 import { createExchange } from './connection/exchange.js';
 import { Link } from './connection/link.js';
+import { deleteEndedCopy } from './features/login/ended-copy.js';
 
 /** The tickets must be revoked, also if the browser is slow to remove the worker. */
 const WORKER_WAIT = 1000;
@@ -30,7 +31,7 @@ async function leave(keep) {
   keep.clear();
   if (location.hash === MARK_HASH) markSignOut();
   // The answer ends this page, so the notifications and the subscription of this address go first.
-  await Promise.race([Promise.all([clearWorker(true).catch(() => {}), deleteAllFiles()]), new Promise((end) => setTimeout(end, WORKER_WAIT))]);
+  await Promise.race([Promise.all([clearWorker(true).catch(() => {}), deleteAllFiles(), deleteEndedCopy(keep)]), new Promise((end) => setTimeout(end, WORKER_WAIT))]);
   asker?.postMessage(endings, '*');
 }
 
@@ -49,7 +50,7 @@ async function check(keep) {
     }
     await new Promise((end) => setTimeout(end, ATTEMPT_PAUSE));
   }
-  if (readLoss(keep)) await clearWorker().catch(() => {});
+  if (readLoss(keep)) await Promise.all([clearWorker().catch(() => {}), deleteEndedCopy(keep)]);
   asker.postMessage([], '*');
 }
 

@@ -13,6 +13,7 @@ import { NtfyPhone, startNtfy } from '../../push/ntfy.mjs';
 import { Service } from '../../push/service.mjs';
 import { until } from '../../push/wait.mjs';
 import { PASSWORD, box, button, line, open, proxies, replicas, sign, startReplicas, visit } from '../support/real.mjs';
+import { readCopy } from '../support/stored-copy.mjs';
 
 const manual = readFileSync(new URL('../../../docs/reference/security.md', import.meta.url), 'utf8');
 const [[, ...ways], , ...rows] = /** @type {RegExpMatchArray} */ (manual.match(/### Losing access\n[^|]*((?:\|.*\n)+)/))[1]
@@ -119,7 +120,8 @@ async function probe(person, round) {
   const { notes, pushes } = await pageRoom(person, 'disk is full');
   await admin.send(room, text);
   const isShutOut = async () => !(await page.getByPlaceholder(`Message ${room}`).first().isVisible());
-  const stores = (/** @type {string} */ text) => page.evaluate((text) => JSON.stringify({ ...localStorage }).includes(text), text);
+  const stores = async (/** @type {string} */ text) =>
+    `${await page.evaluate(() => JSON.stringify({ ...localStorage }))}${await readCopy(page)}`.includes(text);
   await until('the tab has the message, or has lost the room', async () => (await stores(text)) || isShutOut());
   const hasTab = await line(page, text).isVisible();
   proxies.forEach((proxy) => proxy.cut());

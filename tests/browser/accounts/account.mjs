@@ -6,18 +6,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { PASSWORD, box, button, device, doors, fake, flush, line, open, say, sign, signOut, stop, until, visit } from '../support/stage.mjs';
+import { readCopy } from '../support/stored-copy.mjs';
 
 /** @typedef {import('../support/stage.mjs').Page} Page */
 /** @typedef {Awaited<ReturnType<typeof all>>} All */
 /** Where a test keeps the notifications of a page. @typedef {typeof window & { notes: { isClosed: boolean }[] }} Noted */
 
 /** All that a page shows or could show, and all that the browser stores for it. @param {Page} page */
-const all = (page) => page.evaluate(() => ({
+const all = (page) => page.evaluate(async () => ({
   html: document.documentElement.outerHTML,
   typed: [.../** @type {NodeListOf<HTMLInputElement>} */ (document.querySelectorAll('input, textarea'))].map((one) => one.value).join(''),
   address: location.href.replace(location.origin, ''),
   state: history.state,
   stored: { ...localStorage, ...sessionStorage },
+  databases: await indexedDB.databases(),
   notes: (/** @type {Partial<Noted>} */ (window).notes ?? []).filter((note) => !note.isClosed).length,
 }));
 
@@ -149,7 +151,7 @@ test('the stored chat is shown before a replica has answered, and no longer once
   await open(page, '#secret');
   await say(page, 'one');
   await box(page, 'Message').fill('a draft');
-  await until('it is stored', async () => /"one"/.test((await all(page)).stored['plainsong.last']));
+  await until('it is stored', async () => /"one"/.test(await readCopy(page)));
   stop();
   // The address names no chat.
   await page.goto(`${doors[0]}/`);
@@ -273,7 +275,7 @@ test('without a majority, the last lines can be read after a reload, until one s
   await sign(page, 'Sign up', 'alice');
   await open(page, '#ops');
   await say(page, 'the disk is full');
-  await until('it is stored', async () => /disk/.test(JSON.stringify((await all(page)).stored)));
+  await until('it is stored', async () => /disk/.test(await readCopy(page)));
   fake.hasQuorum = false;
   await page.reload();
   await line(page, 'the disk is full').waitFor();
@@ -285,4 +287,5 @@ test('without a majority, the last lines can be read after a reload, until one s
   await signOut(page, 'alice');
   await box(page, 'Name').waitFor();
   assert.doesNotMatch(JSON.stringify((await all(page)).stored), /disk|look/);
+  await until('the copy is deleted', async () => !(await readCopy(page)));
 });

@@ -9,6 +9,7 @@ import { Client } from '../../push/client.mjs';
 import { freePort } from '../../push/cluster.mjs';
 import { faults } from '../support/faults.mjs';
 import { PASSWORD, box, button, guest, line, lines, replicas, sign, startReplicas, until, visit } from '../support/real.mjs';
+import { readCopy } from '../support/stored-copy.mjs';
 
 const LAPTOP = 'Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0';
 const PHONE = 'Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Mobile Safari/537.36';
@@ -73,6 +74,7 @@ test('a lost laptop is signed out, and the last phone goes only after a warning'
   await button(dialog(), 'Close').tap();
   await until('the laptop is no longer listed', async () => (await rows.count()) === 2);
   assert.doesNotMatch(await laptop.evaluate(() => JSON.stringify(localStorage)), /ticket-|before/);
+  await until('the copy is deleted', async () => !(await readCopy(laptop)));
   await laptop.reload();
   await button(laptop, 'Sign in').waitFor();
 

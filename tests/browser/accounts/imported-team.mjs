@@ -325,7 +325,7 @@ test('search says what it covers, what it does not know, and when it must wait f
   await shows(page, '“is:” is not a filter');
   await look(page, 'search');
   for (const id of [2, 3]) await order('kill', id);
-  await search('hello from:zed', 'Search is unavailable, because too many servers are down.');
+  await search('hello from:zed', 'No results for “hello from:zed” on this device');
   await order('restart', 2);
   await shows(page, '1 result');
 });

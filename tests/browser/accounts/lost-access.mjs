@@ -7,6 +7,7 @@ import { after, test } from 'node:test';
 
 import { Client } from '../../push/client.mjs';
 import { PASSWORD, box, button, line, open, proxies, replicas, sign, startReplicas, until, url, visit } from '../support/real.mjs';
+import { readCopy } from '../support/stored-copy.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 /** `own` is a connection of the account that has logged in with the password. @typedef {{ name: string, room: string, own: Client }} Person */
@@ -61,7 +62,7 @@ const readStored = (page) =>
 
 /** Lists the texts that a page has, stored or in its document. @param {Page} page */
 async function listTexts(page) {
-  const all = (await readStored(page)) + (await page.content());
+  const all = (await readStored(page)) + (await readCopy(page)) + (await page.content());
   return ALL_TEXTS.filter((text) => all.includes(text));
 }
 

@@ -125,7 +125,7 @@ test('each answer and mention is found on either device, and a bystander is left
   await look(laptop, 'first-unread');
   await laptop.locator('#activityentry').click();
   await laptop.keyboard.press('Alt+Shift+ArrowDown');
-  await until('reading continues where it stopped', () => isInView('Step 25 of'));
+  await until('reading continues where it stopped', () => isInView('Step 1 of'));
   await button(laptop, '↓ Newest').click();
   await until('the room is read', async () => (await ann.lines('chats')).some((line) => /^chat\|#ops\|.*\|0\|$/.test(line)));
 

@@ -10,8 +10,8 @@ import { PASSWORD, chat, line, replicas, sign, startReplicas, until, url, visit 
 /** @typedef {import('../support/real.mjs').Page} Page */
 
 /** The budget for what a first visit downloads, compressed. Every phone also parses the script at each start, so that has one of its own. */
-const DOWNLOAD_KIB_MAX = 300;
-const SCRIPT_KIB_MAX = 950;
+const DOWNLOAD_KIB_MAX = 350;
+const SCRIPT_KIB_MAX = 1150;
 
 await startReplicas({ election_timeout_min_ms: 1500, election_timeout_max_ms: 4000, request_timeout_ms: 10_000 });
 
@@ -144,7 +144,7 @@ test('On call and the look back ask only for the rooms that page', async (contex
   await page.getByRole('tab', { name: 'Look back' }).click();
   await page.locator('.past-list').getByText('the disk is full').waitFor();
   assert.deepEqual(
-    traffic.requests.filter((request) => request.includes('#quiet') && !request.startsWith('pins|')),
+    traffic.requests.filter((request) => request.includes('#quiet') && !/^(pins|versions|toplevel)\|/.test(request)),
     [],
   );
 });

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
+import { KEPT } from '../../../crates/web/assets/store/log.js';
 import { Client } from '../../push/client.mjs';
 import { faults } from '../support/faults.mjs';
 import { findId, importHistory, tagOf, textOf } from '../support/long-history.mjs';
@@ -40,12 +41,18 @@ async function addMember(context, name, room = '#archive') {
   return client;
 }
 
-/** Signs in at an address. `fetched` collects the old messages that the page gets. @param {string} name @param {string} address @param {import('../support/real.mjs').Options} [options] */
+/**
+ * Signs in at an address. `fetched` collects the old messages that the page gets, but for the stored copy of `#archive`.
+ * @param {string} name @param {string} address @param {import('../support/real.mjs').Options} [options]
+ */
 async function enter(name, address, options) {
   const page = await visit(1, options);
   const fetched = new Set();
   page.on('websocket', (socket) =>
-    socket.on('framereceived', ({ payload }) => `${payload}`.match(/^past\|\d+/gm)?.forEach((line) => fetched.add(line))),
+    socket.on('framereceived', ({ payload }) => {
+      for (const [line, id] of `${payload}`.matchAll(/^past\|(\d+).*/gm))
+        if (!(Number(line.match(/ n(\d{7})/)?.[1]) >= SIZE - KEPT)) fetched.add(id);
+    }),
   );
   await page.reload();
   await sign(page, 'Sign in', name);

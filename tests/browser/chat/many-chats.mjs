@@ -6,12 +6,14 @@ import assert from 'node:assert/strict';
 
 import { seen, testBoth } from '../support/hands.mjs';
 import { box, button, fake, line, replaceTab, script, search, until } from '../support/stage.mjs';
+import { readCopy } from '../support/stored-copy.mjs';
 
 /** @typedef {import('../support/stage.mjs').Page} Page */
 
 /** @param {number} count @param {(at: number) => string} make */
 const many = (count, make) => Array.from({ length: count }, (_, at) => make(at));
-const stored = (/** @type {Page} */ page) => page.evaluate(() => JSON.stringify([{ ...localStorage }, { ...sessionStorage }]));
+const stored = async (/** @type {Page} */ page) =>
+  (await page.evaluate(() => JSON.stringify([{ ...localStorage }, { ...sessionStorage }]))) + (await readCopy(page));
 
 testBoth('an erased password came back without a majority, and stayed', async (hand) => {
   const bob = script('bob');

@@ -35,7 +35,7 @@ async function begin(context, size, preferences) {
 /** Downloads the file of the newest message that has one. @param {string} url @param {import('../support/engines.mjs').Browser} browser */
 async function downloadNewest(url, browser) {
   const id = await until('the message is stored', () =>
-    browser.run('return JSON.parse(localStorage["plainsong.last"])["#ops"].at(-1)?.id'),
+    browser.run('return document.querySelector("#log .line:last-child:not(.sending)")?.item.id'),
   );
   const answer = await fetch(`${url}/files/${id}`, { headers: { authorization: `Basic ${btoa(`bob:${PASSWORD}`)}` } });
   assert.equal(answer.status, 200);

@@ -10,6 +10,7 @@ import { faults } from '../support/faults.mjs';
 import { useAction } from '../support/menus.mjs';
 import { numbers } from '../support/pages.mjs';
 import { PASSWORD, box, button, guest, line, order, proxies, say, startReplicas, status, until, url } from '../support/real.mjs';
+import { readCopy } from '../support/stored-copy.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 /** What the cluster has in a room: the lines of its history and of its pins. @typedef {{ history: string[], pins: string[] }} Stored */
@@ -38,7 +39,7 @@ async function prepare(name, texts) {
     for (const text of texts) ids.set(text, (await client.send(room, text)).id);
   });
   await page.evaluate(() => navigator.serviceWorker.ready);
-  await until('the chat is stored', () => page.evaluate((last) => localStorage['plainsong.last']?.includes(last), `${texts.at(-1)}`));
+  await until('the chat is stored', async () => (await readCopy(page)).includes(`${texts.at(-1)}`));
   return { page, room, ids };
 }
 
@@ -53,7 +54,8 @@ const row = (/** @type {Page} */ page, /** @type {string} */ text) =>
 const refusals = (/** @type {Page} */ page) => page.getByRole('list', { name: 'Refused actions' }).getByRole('listitem');
 const cutPages = () => proxies.forEach((proxy) => proxy.cut());
 const connectPages = () => proxies.forEach((proxy) => (proxy.isCut = false));
-const listDatabases = (/** @type {Page} */ page) => page.evaluate(() => indexedDB.databases());
+const listDatabases = (/** @type {Page} */ page) =>
+  page.evaluate(async () => (await indexedDB.databases()).filter(({ name }) => name !== 'plainsong.copy'));
 
 /** Waits until nothing in the outbox waits. @param {Page} page */
 const drain = (page) =>

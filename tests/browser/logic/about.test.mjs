@@ -31,6 +31,7 @@ const reactions = (/** @type {Page} */ page, /** @type {number} */ id) =>
 
 test('reactions are counted once, live and in a history, and taken back', () => {
   const { fake, ann, bob, settle, says } = pair();
+  fake.hasVersions = false;
   const id = says(ann, 'the deploy is done');
   bob.talk.messages.react(id, '👀');
   assert.equal(reactions(bob, id), '👀 bob 0', 'at once');
@@ -55,6 +56,7 @@ test('reactions are counted once, live and in a history, and taken back', () => 
 
 test('of many reactions, the names of some and the number of others are known', () => {
   const { fake, ann, says } = pair();
+  fake.hasVersions = false;
   const id = says(ann, 'lunch?');
   for (let at = 0; at < 14; at++) {
     const guest = fake.connect();
@@ -74,6 +76,7 @@ test('a reaction that is refused disappears, with a sentence', () => {
   const { fake, ann, says } = pair();
   const id = says(ann, 'one');
   fake.said = [];
+  fake.hasVersions = false;
   ann.talk.messages.react(id, '✅');
   ann.settle();
   assert.equal(reactions(ann, id), undefined);
@@ -106,7 +109,7 @@ test('a reply names its original, which may be old, or gone', () => {
   bob.talk.show('ann');
   settle();
   const first = says(ann, 'who has the key?');
-  for (let at = 0; at < 70; at++) bob.talk.messages.say(`line ${at}`, bob.now);
+  for (let at = 0; at < 210; at++) bob.talk.messages.say(`line ${at}`, bob.now);
   settle();
   const id = says(bob, 'I have it', first);
   assert.equal(row(ann, id).quoted?.text, 'who has the key?');
@@ -210,7 +213,7 @@ test('without a majority the newest lines can be read, also after a reload, and 
   fake.hasQuorum = true;
   settle();
   assert.deepEqual([ann.texts(), ann.talk.session.state], [['one', 'two', 'two'], 'connected']);
-  assert.match(JSON.stringify(ann.keep), /two/);
+  assert.match(JSON.stringify(ann.keep) + ann.database.text, /two/);
   ann.talk.login.signOut();
   ann.settle();
   assert.deepEqual(ann.keep.storage, {});
@@ -285,7 +288,7 @@ test('a stored line that was erased unnoticed came back without a majority, and 
   fake.hasQuorum = true;
   ann.settle();
   assert.deepEqual(ann.texts(), []);
-  assert.doesNotMatch(JSON.stringify(ann.keep), /hunter2/);
+  assert.doesNotMatch(JSON.stringify(ann.keep) + ann.database.text, /hunter2/);
 });
 
 test('what is erased or corrected leaves the storage, also if its chat is not open and the event is missed', () => {
@@ -294,13 +297,13 @@ test('what is erased or corrected leaves the storage, also if its chat is not op
     const ids = [says(bob, 'hunter2'), says(bob, 'it is hunter3')];
     ann.reload();
     ann.settle();
-    assert.match(JSON.stringify(ann.keep), /hunter2.*hunter3/);
+    assert.match(JSON.stringify(ann.keep) + ann.database.text, /hunter2.*hunter3/);
     if (isMissed) ann.cut();
     bob.talk.messages.erase(ids[0]);
     bob.talk.messages.edit(ids[1], 'it is secret');
     settle();
     assert.deepEqual(
-      ann.keep.get('last')['#ops'].map((/** @type {Line} */ { text }) => text),
+      ann.database.get('chat #ops').lines.map((/** @type {Line} */ { text }) => text),
       ['it is secret'],
     );
   }
@@ -312,7 +315,7 @@ test('the quote of an old line follows its correction and its end', () => {
   bob.talk.show('ann');
   settle();
   const first = says(bob, 'hunter2');
-  for (let at = 0; at < 70; at++) bob.talk.messages.say(`line ${at}`, bob.now);
+  for (let at = 0; at < 210; at++) bob.talk.messages.say(`line ${at}`, bob.now);
   const id = says(bob, 'sorry', first);
   ann.talk.marks.see();
   settle();

@@ -51,7 +51,11 @@ function record(page) {
   /** @type {string[]} */
   const sent = [];
   const { write } = page;
-  page.write = (line) => (sent.push(line.replace(/^@[^|]*\|/, '')), write(line));
+  page.write = (line) => {
+    // The stored copy fetches ahead.
+    if (!/^versions\||\|cards$/.test(line)) sent.push(line.replace(/^@[^|]*\|/, ''));
+    write(line);
+  };
   return sent;
 }
 

@@ -228,12 +228,13 @@ for (const ids of [['restored'], ['-', 'restored']]) {
     endSnooze(ann.talk, [id]);
     messages.erase(id);
     messages.say('plain', ann.now);
+    const log = ann.talk.logs.get('#ops');
     greetWith(fake, ...ids);
     ann.settle();
     for (const { key } of ann.talk.outbox.refused) ann.talk.outbox.retry(key);
     ann.settle();
     assert.deepEqual([said(), ann.talk.outbox.refused.length], [['one', 'plain'], 7]);
-    assert.equal(ann.talk.logs.get('#ops'), undefined, 'the old ids are forgotten');
+    assert.notEqual(ann.talk.logs.get('#ops'), log, 'the old ids are forgotten');
     ann.talk.show('#ops');
     ann.talk.messages.edit(id, 'new');
     ann.settle();
@@ -357,9 +358,9 @@ test('a duration loses the time that it has waited', () => {
   for (const [typed, seconds, left] of cases) assert.equal(countDown(typed, seconds * 1000, 60), left, `${typed} after ${seconds} s`);
 });
 
-test('the stored copy of a chat leaves out older messages, and never cuts one', () => {
+test('the stored copy of a chat never cuts a message', () => {
   const texts = Array.from({ length: 8 }, (_, at) => `${at}`.repeat(7000));
   const { ann } = start(...texts);
   reload(ann);
-  assert.deepEqual(ann.texts(), texts.slice(-6));
+  assert.deepEqual(ann.texts(), texts);
 });

@@ -244,6 +244,7 @@ test('a line that was refused stays, and goes out again or not', () => {
   const alice = joined(fake, 'alice');
   const room = fake.rooms.get('#ops') ?? assert.fail('no room');
   room.members = [];
+  fake.hasVersions = false;
   alice.talk.messages.say('hello', alice.now);
   alice.settle();
   const { state, error, key } = alice.shown().at(-1) ?? assert.fail('it is gone');
@@ -329,7 +330,7 @@ test('a new account with the name of a deleted one begins under a line of its ow
   write(next, 'alice', 'another fred');
   const end = ['old 69', 'begun', 'who are you?', 'another fred'];
   assert.deepEqual(kinds().slice(-4), end);
-  assert.equal(kinds().length, 63, 'sixty lines, two new ones and one that separates them');
+  assert.equal(kinds().length, 73, 'seventy lines, two new ones and one that separates them');
   alice.talk.logs.older();
   alice.settle();
   assert.equal(kinds().length, 73);

@@ -7,7 +7,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { loadActions } from '../../../crates/web/assets/store/action-storage.js';
-import { saved } from '../../../crates/web/assets/store/recent-messages.js';
 import { Fake } from '../support/fake.mjs';
 import { joined, numbers } from '../support/pages.mjs';
 
@@ -78,7 +77,7 @@ class World {
       const [, id] = page.connection?.queue[0]?.match(/^event\|.*\|erased\|\w+\|(\d+)$/) ?? [];
       if (id) heard.add(Number(id));
       page.hear();
-      const back = [...page.shown(), ...Object.values(saved(page.keep)).flat()].find((line) => heard.has(line.id));
+      const back = [...page.shown(), ...page.listStored()].find((line) => heard.has(line.id));
       assert.equal(back, undefined, `seed ${seed}: ${page.name} has "${back?.text}" again`);
     }
   }
@@ -146,14 +145,14 @@ class World {
   }
 
   /** @param {Page} page @param {number} seed */
-  checkPage({ talk, name, keep }, seed) {
+  checkPage({ talk, name, listStored }, seed) {
     const texts = (/** @type {{ text: string }[]} */ lines) => lines.flatMap(({ text }) => text ?? []);
     for (const [chat, log] of talk.logs.all) {
       const there = this.fake.seen(talk.me, chat).filter(({ id }) => id >= Number(log.from));
       assert.deepEqual(texts(log.lines), texts(there), `seed ${seed}: ${name} sees other lines in ${chat}`);
     }
     const said = texts(this.fake.said);
-    const gone = texts(Object.values(saved(keep)).flat()).filter((text) => !said.includes(text));
+    const gone = texts(listStored()).filter((text) => !said.includes(text));
     assert.deepEqual(gone, [], `seed ${seed}: the browser of ${name} still stores these`);
     const account = this.fake.accounts.get(talk.me);
     for (const chat of talk.chats.all.values()) {

@@ -103,8 +103,9 @@ test('the copy goes when the room is left, also while the device is away, at sig
   assert.doesNotMatch(JSON.stringify([ann.keep, [...ann.talk.pins.rooms]]), /secret plan/);
 });
 
-test('many rooms are fetched slowly and once each, the open one and those with pins first', () => {
+test('without versions, many rooms are fetched slowly and once each, the open one and those with pins first', () => {
   const { fake, ann, bob, pin } = team();
+  fake.hasVersions = false;
   pin('runbook');
   for (let at = 0; at < 60; at++) bob(`join|#room${at}`, `join|#room${at}|ann`, `send|#room${at}|hello`);
   ann.settle();

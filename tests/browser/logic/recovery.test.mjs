@@ -93,7 +93,7 @@ test('an event that erases several messages removes all of them', () => {
   eraseAll(bob, [ids[0], ids[2]]);
   ann.settle();
   assert.deepEqual(ann.texts(), ['stays']);
-  assert.doesNotMatch(JSON.stringify(ann.keep), /secret \d/);
+  assert.doesNotMatch(JSON.stringify(ann.keep) + ann.database.text, /secret \d/);
 });
 
 for (const open of ['#ops', 'bob']) {
@@ -110,7 +110,7 @@ for (const open of ['#ops', 'bob']) {
       ann.talk.logs.get('#ops')?.lines.flatMap(({ text }) => text ?? []),
       ['stays'],
     );
-    assert.doesNotMatch(JSON.stringify(ann.keep), /secret \d/);
+    assert.doesNotMatch(JSON.stringify(ann.keep) + ann.database.text, /secret \d/);
     assert.equal(ann.connection, connection);
   });
 }

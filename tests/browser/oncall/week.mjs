@@ -9,6 +9,7 @@ import { Client } from '../../push/client.mjs';
 import { faults } from '../support/faults.mjs';
 import { closeDialog, openSettings } from '../support/menus.mjs';
 import { PASSWORD, box, button, open, order, replicas, sign, startReplicas, until, visit } from '../support/real.mjs';
+import { readCopy } from '../support/stored-copy.mjs';
 
 /** @import { Texts } from '../../../crates/web/assets/connection/wire.js' */
 
@@ -366,6 +367,7 @@ async function lookBackAndLeave({ page, look, press, type, openRoom, showSidebar
   await press(button(page, 'Sign out'));
   await box(page, 'Password').waitFor();
   assert.doesNotMatch(await leftBehind(), /plainsong\.(oncall|incident)|shop is down|restarts/);
+  await until('the copy is deleted', async () => !(await readCopy(page)));
 }
 
 for (const setup of TEAMS) {

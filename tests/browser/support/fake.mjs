@@ -1,7 +1,8 @@
 // @ts-check
 // A cluster in memory, written from the protocol alone. It answers when the test lets it, and loses what the test drops.
 
-import assert from 'node:assert/strict';
+import { hashOf } from '../../../crates/web/assets/connection/wire.js';
+import  assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 
 import { findMentions } from '../../../crates/web/assets/store/text/mentions.js';
@@ -39,7 +40,7 @@ import { FakePeople, PEOPLE_OPS } from './fake-people.mjs';
 /** @typedef {Extract<keyof Fake, `do_${string}`>} ActName */
 
 /** Requests that a replica answers from its state, while pushes go on. */
-const READ = /^(chats|history|toplevel|thread|members|incidents|pins)\||^(notify|incidents)$/;
+const READ = /^(versions|chats|history|toplevel|thread|members|incidents|pins)\||^(notify|incidents)$/;
 const MISSED = 'note|EVENTS_MISSED|ask again';
 /** How the files begin that are shown, and their types. */
 const PICTURES = Object.entries({ '\x89PNG': 'png', '\xff\xd8\xff': 'jpeg', GIF8: 'gif' });
@@ -311,6 +312,7 @@ export class Fake {
     if (isFirst(from, to)) this.push([from], this.begun(from, to)[0]);
     if (isFirst(to, from)) this.push([to], this.begun(to, from)[0]);
     this.said.push(line);
+    this.everSaid.push(line);
     for (const name of this.readers(line)) {
       this.about(line, name).forEach((event) => this.push([name], event, connection));
       this.push([name], this.print('msg', line), connection);
@@ -397,6 +399,27 @@ export class Fake {
   change(connection, line, ...rest) {
     for (const name of this.readers(line)) this.push([name], `event|${this.chat(line, name)}|${this.time()}|${rest.join('|')}`, connection);
   }
+
+  /** Whether the cluster knows `versions`. */
+  hasVersions = true;
+
+  /** A version follows from the changed messages of a chat, and from the ids that no message has any more. @type {Act} */
+  do_versions(connection, [names], { name: me }) {
+    if (!this.hasVersions) return 'retry|UPGRADING|not yet';
+    const own = names.split(',').filter((name) => !name.startsWith('#') || this.rooms.get(name)?.members.includes(me));
+    for (const name of own) {
+      const lines = this.seen(me, name);
+      const changed = lines.filter((line) => line.edited || line.reactions?.size).map((line) => [line.text, [...(line.reactions ?? [])]]);
+      const erased = this.everSaid.filter((line) => this.chat(line, me) === name && !this.said.includes(line));
+      const pinned = name.startsWith('#') ? this.people.pinnedIn(name) : [];
+      const state = JSON.stringify([changed, [...erased, ...pinned].map(({ id }) => id)]);
+      connection.queue.push(`version|${name}|${hashOf(state, 2 ** 31)}|${lines.at(-1)?.id ?? 0}`);
+    }
+    return `ok|versions|${own.length}`;
+  }
+
+  /** Also the messages that were erased. @type {Line[]} */
+  everSaid = [];
 
   /** @type {Act} */
   do_edit(connection, [id, ...rest], { name }) {

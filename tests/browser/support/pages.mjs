@@ -15,10 +15,11 @@ import { listCommands, runCommand } from '../../../crates/web/assets/shell/comma
 import { COMMANDS, oncall } from '../../../crates/web/assets/features/oncall/index.js';
 import { profiles } from '../../../crates/web/assets/features/people/index.js';
 import { pins } from '../../../crates/web/assets/features/pins/index.js';
+import { MemoryDatabase } from './memory-database.mjs';
 import { Keep } from '../../../crates/web/assets/store/keep.js';
 import { Log, view } from '../../../crates/web/assets/store/log.js';
 
-/** @import { Fields } from '../../../crates/web/assets/connection/wire.js' */
+/** @import { Fields, Line } from '../../../crates/web/assets/connection/wire.js' */
 
 /** @typedef {import('./fake.mjs').Fake} Fake */
 /** @typedef {import('../../../crates/web/assets/features/oncall/index.js').Needs} OnCallNeeds */
@@ -86,6 +87,7 @@ export class Page {
 
   keep = new Keep({});
   tab = new Keep({});
+  database = new MemoryDatabase();
 
   /** @param {Fake} fake @param {string} name */
   constructor(fake, name) {
@@ -123,6 +125,7 @@ export class Page {
       keep: this.keep,
       tab: this.tab,
       site: this.site,
+      openDatabase: this.database.open,
       link: new Link('http://127.0.0.1', () => 0),
       write: (line) => this.write(line),
       changed: () => this.changed(),
@@ -202,6 +205,9 @@ export class Page {
     talk.outbox.preview(items);
     return items;
   }
+
+  /** The messages of the stored copy. @returns {Line[]} */
+  listStored = () => [...this.database.records.values()].flatMap((text) => JSON.parse(text).lines ?? []);
 
   texts = () => this.shown().filter((item) => item.text).map((item) => item.text);
 }

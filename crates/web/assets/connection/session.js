@@ -111,13 +111,14 @@ export class Session {
   }
 
   /**
-   * Sends a request. `done` gets the `fields` and `data` of the reply, or the `code` of a refusal.
+   * Sends a request. Without a connection, it waits for the next one, and is lost if that fails. `done` gets the `fields` and `data` of the reply, or the `code` of a refusal.
    * @param {Fields} fields @param {Done} done @param {Partial<Flight>} more
    */
   ask(fields, done = () => {}, more = {}) {
     if (this.#isClosed) return;
     const flight = { fields, done, key: '', ...more };
     const line = (flight.key && `@${flight.key}|`) + request(...fields);
+    if (!this.isUp) return void this.postponed.push({ ...flight, due: 0 });
     this.flights.push(flight);
     this.#host.write(line);
   }

@@ -12,7 +12,10 @@ export class Site {
   /** Whether the server has said that people cannot create accounts by themselves. */
   isSignUpClosed = false;
 
-  /** @param {Exchange} exchange @param {(doors: string[]) => void} learnDoors takes the addresses of the replicas @param {() => void} changed */
+  /**
+   * @param {Exchange} exchange @param {(doors: string[]) => void} learnDoors takes the addresses of the replicas
+   * @param {() => void} changed
+   */
   constructor(exchange, learnDoors, changed) {
     this.exchange = (/** @type {Fields[]} */ requests) => exchange(requests).finally(changed);
     this.learnDoors = learnDoors;

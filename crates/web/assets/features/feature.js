@@ -35,12 +35,21 @@
  * @property {() => void} signOut
  * @property {(old: string, fresh: string) => Promise<string>} setPassword resolves with the problem, if any
  */
-/** What exists without a page. `signal` aborts at the end of the login. @typedef {{ [K in keyof Store as Store[K] extends Function ? never : K]: Store[K] }} Parts */
+/**
+ * What exists without a page. `signal` aborts at the end of the login.
+ * @typedef {{ [K in keyof Store as Store[K] extends Function ? never : K]: Store[K] }} Parts
+ */
 /** @typedef {Omit<Parts, 'isBusy'> & Pick<Store, 'changed' | 'showNotice'> & { signal: AbortSignal, link: Link, site: Site, transfer: Transfer }} Basics */
 /** @typedef {Basics & Frame} Offer */
 
-/** An entry in the menu of a message. It has the icon of its name, unless it names another. @typedef {{ name: string, label: string, icon?: string, isLast?: boolean, run(): void }} MenuEntry */
-/** By their names, with the hint of each one's suggestion. `run` resolves with the reason if it has failed. @typedef {Record<string, { run(typed: string): Promise<string>, hint: string }>} Commands */
+/**
+ * An entry in the menu of a message. It has the icon of its name, unless it names another.
+ * @typedef {{ name: string, label: string, icon?: string, isLast?: boolean, run(): void }} MenuEntry
+ */
+/**
+ * By their names, with the hint of each one's suggestion. `run` resolves with the reason if it has failed.
+ * @typedef {Record<string, { run(typed: string): Promise<string>, hint: string }>} Commands
+ */
 /** A slash command, which gets the text after its name. @template N @typedef {(needs: N, typed: string) => Promise<string>} Command */
 
 /**
@@ -80,7 +89,10 @@
  *   mount?(): Partial<Hooks> | void,
  * }} Feature
  */
-/** @template P @typedef {{ needs: readonly (keyof Offer)[], uses?: Record<string, Definition<unknown>>, create(given: any): Feature<P> }} Definition */
+/**
+ * @template P
+ * @typedef {{ needs: readonly (keyof Offer)[], uses?: Record<string, Definition<unknown>>, create(given: any): Feature<P> }} Definition
+ */
 /**
  * What a feature gets, given its lists.
  * @template {readonly (keyof Offer)[]} N @template [U={}]
@@ -96,7 +108,10 @@ export function defineFeature(definition) {
   return definition;
 }
 
-/** Makes a feature's commands. @template N @param {N} needs @param {Record<string, [Command<N>, string]>} table has each with its hint @returns {Commands} */
+/**
+ * Makes a feature's commands.
+ * @template N @param {N} needs @param {Record<string, [Command<N>, string]>} table has each with its hint @returns {Commands}
+ */
 export const bindCommands = (needs, table) =>
   Object.fromEntries(Object.entries(table).map(([name, [run, hint]]) => [name, { run: (typed) => run(needs, typed), hint }]));
 
@@ -153,12 +168,18 @@ export class Features {
     return /** @type {Hooks[K][]} */ (this.#hooks.map((hooks) => hooks[name]).filter(Boolean));
   }
 
-  /** Calls a hook of all features, and returns their results. @template {keyof Hooks} K @param {K} name @param {Parameters<Hooks[K]>} args @returns {ReturnType<Hooks[K]>[]} */
+  /**
+   * Calls a hook of all features, and returns their results.
+   * @template {keyof Hooks} K @param {K} name @param {Parameters<Hooks[K]>} args @returns {ReturnType<Hooks[K]>[]}
+   */
   call(name, ...args) {
     return this.list(name).map((/** @type {Function} */ hook) => hook(...args));
   }
 
-  /** Calls a hook of all features, and returns whether one says yes. @template {keyof Hooks} K @param {K} name @param {Parameters<Hooks[K]>} args */
+  /**
+   * Calls a hook of all features, and returns whether one says yes.
+   * @template {keyof Hooks} K @param {K} name @param {Parameters<Hooks[K]>} args
+   */
   some(name, ...args) {
     return this.call(name, ...args).some(Boolean);
   }

@@ -9,7 +9,7 @@ import { EMOJI } from '../store/text/emoji.js';
 
 /** @import { Store } from '../store/store.js' */
 
-/** @param {Store} store */
+/** @param {Pick<Store, 'chats' | 'logs' | 'me' | 'people' | 'presence'>} store */
 function describePresence({ chats: { open }, logs, me, people, presence: { here, online } }) {
   if (open.startsWith('#')) {
     const count = here?.people.filter((person) => person.isHere).length ?? 0;
@@ -19,7 +19,7 @@ function describePresence({ chats: { open }, logs, me, people, presence: { here,
   return { text: people.get(open).pausedUntil > Date.now() ? `${state} · paused` : state, isOnline: online.has(open) };
 }
 
-/** @param {Store} store */
+/** @param {Pick<Store, 'chats' | 'directory' | 'groups' | 'logs' | 'me' | 'people' | 'presence' | 'session' | 'stars' | 'traits'>} store */
 export function drawChatHeader(store) {
   const { chats, stars } = store;
   const { open } = chats;
@@ -42,10 +42,10 @@ export function drawChatHeader(store) {
   putAttribute($('message'), 'placeholder', `Message ${title}`);
 }
 
-/** Returns a text that changes with the row before the first message. @param {Store} store */
+/** Returns a text that changes with the row before the first message. @param {Pick<Store, 'chats' | 'directory' | 'groups'>} store */
 export const describeIntro = (store) => `${store.groups.title(store.chats.open)} ${describeAccess(store, store.chats.open)}`;
 
-/** Creates the row before the first message of the open chat. @param {Store} store */
+/** Creates the row before the first message of the open chat. @param {Pick<Store, 'chats' | 'directory' | 'groups'>} store */
 export function makeChatIntro(store) {
   const { open } = store.chats;
   const title = store.groups.title(open);

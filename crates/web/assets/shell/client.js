@@ -12,18 +12,23 @@ import { endings } from '../features/login/ending.js';
 import { Login } from '../features/login/login.js';
 import { takeEvent, takeMessage } from '../store/events.js';
 import { Store } from '../store/store.js';
+import { isCopyExpired } from '../store/copy/lifetime.js';
 
 /** @import { Link } from '../connection/link.js' */
 /** @import { SessionHost } from '../connection/session.js' */
 /** @import { Site } from '../connection/site.js' */
 /** @import { Keep } from '../store/keep.js' */
+/** @import { StoreHost } from '../store/store.js' */
 
 /**
- * @typedef {Pick<SessionHost, 'write' | 'createKey' | 'leave' | 'moveOn' | 'changed'> & {
+ * @typedef {Pick<SessionHost, 'write' | 'createKey' | 'leave' | 'moveOn' | 'changed'> & Pick<StoreHost, 'openDatabase'> & {
  *   keep: Keep, tab: Keep, link: Link, site: Site, showNotice(text: string): void, onServed(): void, onEnded(why: string): void,
  * }} ClientHost
  */
-/** What exists while an account is signed in. `signal` aborts at the end of that. @typedef {{ store: Store, features: Features, signal: AbortSignal }} SignedIn */
+/**
+ * What exists while an account is signed in. `signal` aborts at the end of that.
+ * @typedef {{ store: Store, features: Features, signal: AbortSignal }} SignedIn
+ */
 
 /** The time between two ticks, with something to do and without. */
 const TICK_BUSY = 200;
@@ -71,6 +76,7 @@ export class Client {
 
   onDisconnected() {
     if (this.session.flights.some(({ fields }) => fields[0] === 'create')) this.login.doubtCreation();
+    this.signedIn?.store.copy.save();
     this.session.onDisconnected();
     this.signedIn?.store.onDisconnected();
     this.signedIn?.features.call('onDisconnected');
@@ -79,6 +85,7 @@ export class Client {
   /** Does what is due, and returns how long there is nothing to do. @param {number} now */
   tick(now) {
     this.session.tick(now);
+    if (this.signedIn && !this.session.isServed && isCopyExpired(this.#host.keep)) this.login.expire();
     const { session, signedIn } = this;
     signedIn?.store.tick();
     if (session.isLoggedIn) signedIn?.features.call('tick');
@@ -104,6 +111,7 @@ export class Client {
       onReply: (data) => this.signedIn?.features.call('onReply', data),
       onRefusedForNow: (flight, code) => this.login.onRefusedForNow(flight, code),
       onCutOff: () => {
+        this.signedIn?.store.copy.save();
         this.login.readStored();
         this.signedIn?.store.outbox.onOutage();
       },
@@ -114,7 +122,7 @@ export class Client {
   /** @param {string} me */
   #open(me) {
     const { session, login } = this;
-    const { keep, tab, link, site, changed, showNotice, moveOn } = this.#host;
+    const { keep, tab, link, site, changed, showNotice, moveOn, openDatabase } = this.#host;
     const { signal } = this.#ending;
     const features = new Features();
     const store = new Store({
@@ -122,6 +130,7 @@ export class Client {
       session,
       keep,
       tab,
+      openDatabase,
       changed,
       showNotice,
       notify: (hook, ...args) => features.call(hook, .../** @type {any} */ (args)),

@@ -11,7 +11,11 @@ import { askForPeople, askForTopic, asTopic } from '../widgets/room-questions.js
 /** @import { Store } from '../store/store.js' */
 /** @import { Choice } from '../store/text/emoji.js' */
 
-/** `/invite bob carol` adds people to the open room, and `/invite bob #ops` to another one. @param {Store} store @param {string} typed */
+/**
+ * `/invite bob carol` adds people to the open room, and `/invite bob #ops` to another one.
+ * @param {Pick<Store, 'chats' | 'directory' | 'groups' | 'me' | 'people' | 'presence' | 'search' | 'session' | 'showNotice'>} store
+ * @param {string} typed
+ */
 async function invite(store, typed) {
   const words = splitNames(typed);
   const room = words.find((word) => word.startsWith('#')) ?? store.chats.open;
@@ -24,7 +28,10 @@ async function invite(store, typed) {
   return problem;
 }
 
-/** `/topic text` sets the topic of the open room, and `/topic` opens it for editing. @param {Store} store @param {string} typed */
+/**
+ * `/topic text` sets the topic of the open room, and `/topic` opens it for editing.
+ * @param {Pick<Store, 'chats' | 'outbox' | 'showNotice'>} store @param {string} typed
+ */
 async function topic(store, typed) {
   if (!store.chats.open.startsWith('#')) return '/topic works only in a room.';
   if (typed) return setTopic(store, store.chats.open, asTopic(typed));
@@ -32,7 +39,7 @@ async function topic(store, typed) {
   return '';
 }
 
-/** `/star` stars the open chat, and `/star off` removes its star. @param {Store} store @param {string} typed */
+/** `/star` stars the open chat, and `/star off` removes its star. @param {Pick<Store, 'chats' | 'stars'>} store @param {string} typed */
 async function star(store, typed) {
   if (!/^(off)?$/i.test(typed)) return 'Type /star or /star off.';
   store.stars.set(store.chats.open, !typed);
@@ -46,7 +53,8 @@ async function showHelp() {
 
 /**
  * Returns all commands by their names, in the order of the suggestions. `/me` is sent as a message.
- * @param {Store} store @param {Commands} ofFeatures @returns {Map<string, { run?(typed: string): Promise<string>, hint: string }>}
+ * @param {Parameters<typeof invite>[0] & Pick<Store, 'outbox' | 'stars'>} store @param {Commands} ofFeatures
+ * @returns {Map<string, { run?(typed: string): Promise<string>, hint: string }>}
  */
 export function listCommands(store, ofFeatures) {
   const own = {
@@ -59,7 +67,10 @@ export function listCommands(store, ofFeatures) {
   return new Map(Object.entries({ ...own, ...ofFeatures }));
 }
 
-/** Returns the commands that begin with what is typed. @param {ReturnType<typeof listCommands>} commands @param {string} begun @returns {Choice[]} */
+/**
+ * Returns the commands that begin with what is typed.
+ * @param {ReturnType<typeof listCommands>} commands @param {string} begun @returns {Choice[]}
+ */
 export const findCommands = (commands, begun) =>
   [...commands].filter(([name]) => name.startsWith(begun)).map(([name, { hint }]) => [name, hint]);
 

@@ -41,7 +41,10 @@ function findWord(text, cursor) {
   return (before.match(EMOJI_BEGUN) ?? before.match(ROOM_BEGUN))?.[0] ?? findTypedMention(text, cursor);
 }
 
-/** The rooms whose names begin so, the person's own first. @param {Store} store @param {string} begun @returns {Choice[]} */
+/**
+ * The rooms whose names begin so, the person's own first.
+ * @param {Pick<Store, 'chats' | 'directory' | 'groups'>} store @param {string} begun @returns {Choice[]}
+ */
 function findRooms({ chats, directory, groups }, begun) {
   const names = [...new Set([...chats.all.keys(), ...directory.rooms.keys()])];
   return names
@@ -59,7 +62,8 @@ function hasKeys() {
 
 /**
  * `files.send` sends what was typed, with the files that wait. `remove` deletes a message after a question.
- * @param {Store} store @param {Pane} pane
+ * @param {Pick<Store, 'chats' | 'directory' | 'groups' | 'logs' | 'messages' | 'outbox' | 'session' | 'showNotice' | 'tab' | 'threads' | 'typing'>} store
+ * @param {Pane} pane
  * @param {object} shell
  * @param {ReturnType<typeof listCommands>} shell.commands
  * @param {{ send(pane: Pane, typed: string, original?: number): boolean, add(pane: Pane, files: File[]): Promise<boolean> }} shell.files

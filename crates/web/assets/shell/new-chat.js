@@ -18,7 +18,8 @@ function describe(room, isPrivate, people) {
 }
 
 /**
- * @param {Store} store @param {(name: string) => void} go
+ * @param {Pick<Store, 'chats' | 'directory' | 'groups' | 'me' | 'people' | 'presence' | 'search' | 'session' | 'showNotice'>} store
+ * @param {(name: string) => void} go
  * @param {{ name?: string, isMessage?: boolean }} start the name of the room, or whether the dialog begins with the people
  */
 export function showNewChat(store, go, { name = '', isMessage = false }) {

@@ -50,7 +50,10 @@ export function setUpRouter(store, signal, view) {
     openThread(id);
   }
 
-  /** Opens a chat at a message, together with its thread. With a `reply`, *Back* leaves both. @param {string} chat @param {number} id @param {number} [reply] */
+  /**
+   * Opens a chat at a message, together with its thread. With a `reply`, *Back* leaves both.
+   * @param {string} chat @param {number} id @param {number} [reply]
+   */
   function showThread(chat, id, reply) {
     if (reply) return visit(addressOf(chat, id), { thread: reply }, false);
     go(chat, id);
@@ -92,7 +95,10 @@ export function setUpRouter(store, signal, view) {
     go(nameIn(address), messageIn(address));
   }
 
-  /** Chooses where a chat is shown. Without a goal, one that is opened shows its first unread message. @param {string} name @param {Place} [returnsTo] */
+  /**
+   * Chooses where a chat is shown. Without a goal, one that is opened shows its first unread message.
+   * @param {string} name @param {Place} [returnsTo]
+   */
   function chooseGoal(name, returnsTo) {
     const isOpen = name === chats.open;
     if (returnsTo !== undefined) return returnsTo ?? (isOpen ? 'end' : undefined);

@@ -11,7 +11,9 @@ import { $, all, putAttribute } from '../widgets/dom.js';
 const AIMING_TAKES = 700;
 const FOLDED_AT_FIRST = ['muted'];
 
-/** @param {Store} store @param {() => void} changed */
+/**
+ * @param {Pick<Store, 'alerts' | 'chats' | 'directory' | 'groups' | 'keep' | 'stars' | 'unreadMarks'>} store @param {() => void} changed
+ */
 export function setUpSections(store, changed) {
   /** @type {Set<string>} */
   const folded = new Set(store.keep.get('foldedSections', FOLDED_AT_FIRST));

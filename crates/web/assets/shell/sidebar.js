@@ -29,7 +29,10 @@ const BEST = 5;
 /** The room in which newcomers meet. */
 const GENERAL = '#general';
 
-/** `search` searches the messages. @param {Store} store @param {{ go(name: string): void, search(words: string): void, signal: AbortSignal }} shell */
+/**
+ * `search` searches the messages.
+ * @param {Store} store @param {{ go(name: string): void, search(words: string): void, signal: AbortSignal }} shell
+ */
 export function setUpSide(store, { go, search, signal }) {
   const { changed, showNotice } = store;
   const field = $('open');
@@ -171,7 +174,10 @@ export function setUpSide(store, { go, search, signal }) {
   const makeRow = ({ name }) =>
     el('li', {}, el('button', { value: name }, el('span', { className: 'label' }), ' ', el('span', { className: 'count' })));
 
-  /** Returns all that the row of a chat shows. @param {Named & Partial<Counted>} chat @param {Map<string, number>} marked the chats that were marked as unread */
+  /**
+   * Returns all that the row of a chat shows.
+   * @param {Named & Partial<Counted>} chat @param {Map<string, number>} marked the chats that were marked as unread
+   */
   function describeRow({ name, unread = 0 }, marked) {
     const forMe = personal.get(name) ?? 0;
     const level = store.alerts.level(name);

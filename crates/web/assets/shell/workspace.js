@@ -30,6 +30,9 @@ import { drawStatus } from './status.js';
 /** @import { SignedIn } from './client.js' */
 /** @import { Action } from '../store/action-types.js' */
 
+/** The key of each stored action begins so. */
+const OUTBOX_KEY = 'plainsong.outbox ';
+
 /** @param {SignedIn} signedIn @param {Pick<Frame, 'signIn' | 'signOut' | 'setPassword'> & { connection: Connection }} page */
 export function setUpWorkspace({ store, features, signal }, { connection, ...login }) {
   const { chats, changed, keep, outbox, session } = store;
@@ -234,9 +237,11 @@ export function setUpWorkspace({ store, features, signal }, { connection, ...log
   addEventListener('focus', onFocus, { signal });
   const onStorage = (/** @type {StorageEvent} */ { key }) => {
     session.now = performance.now();
-    if (key?.startsWith('plainsong.outbox ')) outbox.sync();
+    if (key?.startsWith(OUTBOX_KEY)) outbox.syncAction(key.slice(OUTBOX_KEY.length));
   };
   addEventListener('storage', onStorage, { signal });
+  // A hidden page may be closed without another event.
+  for (const type of ['visibilitychange', 'pagehide']) addEventListener(type, () => store.copy.save(), { signal });
 
   return { update, draw, measure, tick, follow: router.follow, wantsFocus: () => wantsFocus };
 }

@@ -10,11 +10,13 @@ const PREFIX = 'outbox ';
 const CHECKED = 'checked ';
 
 /** Returns the stored actions of all accounts. @param {Keep} keep @returns {Action[]} */
-export const loadActions = (keep) =>
-  keep
-    .names()
-    .flatMap((name) => (name.startsWith(PREFIX) ? keep.get(name, []) : []))
-    .map((action) => ({ ...action, kind: `${action.kind}`.replace(CHECKED, '') }));
+export const loadActions = (keep) => keep.names().flatMap((name) => (name.startsWith(PREFIX) ? (readAction(keep, name) ?? []) : []));
+
+/** @param {Keep} keep @param {string} name @returns {Action | undefined} */
+function readAction(keep, name) {
+  const action = keep.get(name);
+  return action && { ...action, kind: `${action.kind}`.replace(CHECKED, '') };
+}
 
 export class ActionStorage {
   #keep;
@@ -44,8 +46,10 @@ export class ActionStorage {
     return this.#keep.get('name') === this.account;
   }
 
-  load() {
-    return loadActions(this.#keep).filter(({ account }) => account === this.account);
+  /** Returns all actions of this account, or the one with a key. @param {string} [key] */
+  load(key) {
+    const actions = key ? [readAction(this.#keep, PREFIX + key) ?? []].flat() : loadActions(this.#keep);
+    return actions.filter(({ account }) => account === this.account);
   }
 
   /** @param {string} key */

@@ -60,7 +60,10 @@
  * @property {boolean} [isUrgent] It is sent before all others, and accepted when the outbox is full.
  * @property {boolean} [isBulky] It may take long to send.
  */
-/** A row of the outbox's table. @typedef {KindRules & ({ toRequest(action: Action): Fields } | { send(action: Action, attempt: Attempt): void })} ActionKind */
+/**
+ * A row of the outbox's table.
+ * @typedef {KindRules & ({ toRequest(action: Action): Fields } | { send(action: Action, attempt: Attempt): void })} ActionKind
+ */
 
 /**
  * What a kind's own `send` can do. If a request is lost or refused for now, the outbox begins a new attempt.

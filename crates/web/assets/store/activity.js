@@ -45,6 +45,18 @@ export class Activity {
   /** Where the older items of the view continue: 0 at the end, and `Infinity` before the first page. */
   next = Infinity;
   isPaging = false;
+  /** The newest items, for the stored copy. The view shows them until its first page has come. @type {Map<number, ActivityItem>} */
+  recent = new Map();
+  /** The version of each item's chat at which its items were right. @type {Map<string, string>} */
+  #stamps = new Map();
+  /** Whether an item may have a text that the cluster has not, and whether `recent` may lack items. */
+  isInDoubt = false;
+  lacksRecent = true;
+  /** Whether the items have been compared with the versions on this connection, and whether `recent` was ever filled. */
+  #isChecked = false;
+  #hasRecent = false;
+  /** Up to this id, `recent` lacks nothing. */
+  #recentUpTo = 0;
   /** @type {Set<number>} */
   seen = new Set();
   /** The seen items of which no replica knows yet. @type {number[]} */
@@ -64,15 +76,87 @@ export class Activity {
   /** For the open view, whether a mention that no longer names this person was edited. @type {Map<number, boolean>} */
   edited = new Map();
 
-  /** @param {Pick<Store, 'alerts' | 'changed' | 'chats' | 'logs' | 'marks' | 'me' | 'session' | 'threads'>} store */
+  /** @param {Pick<Store, 'alerts' | 'changed' | 'chats' | 'copy' | 'logs' | 'marks' | 'me' | 'session' | 'threads' | 'versions'>} store */
   constructor(store) {
     this.store = store;
   }
 
   /** Events may have been missed. */
   check() {
+    this.#isChecked = false;
+    this.lacksRecent = true;
     if (this.listed) this.openList();
     this.refresh();
+  }
+
+  /** Returns what the stored copy holds, unless that is not known to be right. */
+  describe() {
+    if (!this.isKnown || !this.#isChecked || !this.#hasRecent || this.isInDoubt || this.isFetching) return undefined;
+    return { unseen: [...this.unseen.values()], recent: [...this.recent.values()], stamps: [...this.#stamps], upTo: this.#recentUpTo };
+  }
+
+  /** @param {NonNullable<ReturnType<Activity['describe']>>} record */
+  restore({ unseen, recent, stamps, upTo }) {
+    if (this.#hasRecent) return;
+    this.#hasRecent = true;
+    this.#recentUpTo = upTo;
+    this.#stamps = new Map([...this.#stamps, ...stamps]);
+    this.#isChecked = false;
+    for (const item of recent) if (!this.recent.has(item.id)) this.recent.set(item.id, item);
+    for (const item of this.isKnown ? [] : unseen) for (const all of [this.unseen, this.listed]) all?.set(item.id, item);
+  }
+
+  /** The versions of all chats have been read. */
+  compare() {
+    const chats = new Set([...this.unseen.values(), ...this.recent.values()].map(({ chat }) => chat));
+    for (const chat of this.#stamps.keys()) if (!chats.has(chat)) this.#stamps.delete(chat);
+    this.isInDoubt ||= [...chats].some((chat) => {
+      const stamp = this.store.versions.get(chat);
+      return stamp ? stamp.version !== this.#stamps.get(chat) : !this.#isChecked;
+    });
+    this.#isChecked = true;
+  }
+
+  /** Fetches the newest items: all of them, or those that are missing. */
+  fetchRecent() {
+    const isWhole = this.isInDoubt || !this.#hasRecent;
+    const position = isWhole ? '' : `>${this.#recentUpTo}`;
+    this.store.session.ask(['activity', position, PAGE], ({ data }) => {
+      if (isWhole) this.recent.clear();
+      if (this.isInDoubt) this.#stamps.clear();
+      if (this.isInDoubt && this.unseen.size) this.refresh();
+      for (const { chat } of this.unseen.values()) this.#stamp(chat);
+      this.#addRecent(this.readItems(data));
+      this.isInDoubt = this.lacksRecent = false;
+      this.#hasRecent = true;
+      this.#recentUpTo = Math.max(0, ...this.recent.keys());
+    });
+  }
+
+  /** @param {string} chat */
+  #stamp(chat) {
+    if (!this.#stamps.has(chat)) this.#stamps.set(chat, this.store.versions.get(chat)?.version ?? '');
+  }
+
+  /** @param {ActivityItem[]} items */
+  #addRecent(items) {
+    for (const item of items) {
+      this.#stamp(item.chat);
+      this.recent.set(item.id, item);
+    }
+    if (this.recent.size > PAGE) this.recent = new Map([...this.recent].sort(([a], [b]) => b - a).slice(0, PAGE));
+  }
+
+  /** The items could not be checked in time, and leave the device. */
+  abandon() {
+    this.recent.clear();
+    this.store.copy.removeSection('activity');
+  }
+
+  /** The items of the open view. */
+  listItems() {
+    const stored = this.next === Infinity ? [...this.recent.values()].filter(({ id }) => !this.listed?.has(id)) : [];
+    return [...(this.listed?.values() ?? []), ...stored.map((item) => ({ ...item, wasNew: this.isNew(item) }))];
   }
 
   /** Fetches the new items after an id. */
@@ -97,6 +181,7 @@ export class Activity {
       const arrived = items.filter(({ id }) => !this.unseen.has(id));
       for (const id of this.unseen.keys()) if (id > after) this.unseen.delete(id);
       for (const item of items) for (const all of [this.unseen, this.listed]) all?.set(item.id, item);
+      this.#addRecent(items);
       // A room has one notification, which shows its newest item.
       for (const item of new Map(arrived.reverse().map((one) => [one.chat, one])).values()) store.alerts.announce(item);
       this.refresh(Infinity);
@@ -107,6 +192,7 @@ export class Activity {
   /** Adds a mention in a direct chat to the open view. The new items of the server are only those of rooms. @param {number} id */
   fetchDirectMention(id) {
     const { listed } = this;
+    this.lacksRecent = true;
     if (!listed) return;
     this.store.session.ask(['activity', id + 1, 1], ({ data }) => {
       for (const item of this.readItems(data)) if (!listed.has(item.id)) listed.set(item.id, item);
@@ -200,14 +286,21 @@ export class Activity {
       if (!chat?.unread || (items.has(name) && alerts.level(name) !== 'all')) return [];
       // The row of a thread stands for its replies.
       const others = chat.unread - this.listUnread(name).filter(({ root }) => root).length;
-      return others > 0 ? { chat: name, id: chat.newest, count: Math.min(count, others), line: this.previews.get(name)?.line } : [];
+      return others > 0 ? { chat: name, id: chat.newest, count: Math.min(count, others), line: this.#findNewest(name) } : [];
     });
+  }
+
+  /** @param {string} chat */
+  #findNewest(chat) {
+    const log = this.store.logs.get(chat);
+    return (!log?.isChecked && this.previews.get(chat)?.line) || log?.messages.at(-1);
   }
 
   /** Fetches the newest message of a chat, unless it is known. @param {string} chat @param {number} id */
   fetchPreview(chat, id) {
     const { store } = this;
-    if (this.previews.get(chat)?.newest === id || !store.session.isLoggedIn) return;
+    if (store.logs.get(chat)?.isChecked) this.previews.delete(chat);
+    if (store.logs.get(chat)?.isChecked || this.previews.get(chat)?.newest === id || !store.session.isLoggedIn) return;
     const preview = { newest: id, line: this.previews.get(chat)?.line };
     this.previews.set(chat, preview);
     store.session.ask([store.threads.folds(chat) ? 'toplevel' : 'history', chat, id + 1, 1], ({ data }) => {
@@ -301,7 +394,9 @@ export class Activity {
 
   /** These messages have a new text, or are erased. @param {number[]} ids @param {string} [text] */
   amend(ids, text) {
-    for (const item of [...this.unseen.values(), ...(this.listed?.values() ?? [])]) {
+    const items = [...this.unseen.values(), ...this.recent.values(), ...(this.listed?.values() ?? [])];
+    if (items.some(({ id, root }) => ids.includes(id) || ids.includes(root))) this.store.copy.removeSection('activity');
+    for (const item of items) {
       if (ids.includes(item.root)) item.subject = text;
       if (ids.includes(item.id)) item.text = text ?? '';
     }
@@ -313,7 +408,7 @@ export class Activity {
 
   /** Removes items that the person must not be shown any more. @param {(item: ActivityItem) => boolean} isGone */
   drop(isGone) {
-    for (const items of [this.unseen, this.listed]) items?.forEach((item, id) => isGone(item) && items.delete(id));
+    for (const items of [this.unseen, this.recent, this.listed]) items?.forEach((item, id) => isGone(item) && items.delete(id));
     // An answer that is on its way may still have them.
     if (this.isFetching) this.refresh();
     if (this.isPaging) this.openList();

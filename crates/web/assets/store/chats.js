@@ -27,11 +27,13 @@ export class Chats {
   /** The chats of the last list. `all` also has those that only a message has named. @type {Set<string>} */
   listed = new Set();
   isListed = false;
+  /** Whether the stored copy has told of the chats, which only suggests what is unread. */
+  isRestored = false;
   isListing = false;
   /** Something has changed that the answer may not know. */
   isStale = false;
 
-  /** @param {Pick<Store, 'activity' | 'alerts' | 'directory' | 'logs' | 'marks' | 'me' | 'notify' | 'places' | 'presence' | 'quotes' | 'session' | 'show' | 'showNotice' | 'stars' | 'threads' | 'unreadMarks'>} store */
+  /** @param {Pick<Store, 'activity' | 'alerts' | 'copy' | 'directory' | 'logs' | 'marks' | 'me' | 'notify' | 'places' | 'presence' | 'quotes' | 'session' | 'show' | 'showNotice' | 'stars' | 'threads' | 'unreadMarks'>} store */
   constructor(store) {
     this.store = store;
   }
@@ -74,6 +76,13 @@ export class Chats {
     return chat;
   }
 
+  /** Takes the chats of the stored copy. @param {[string, Chat][]} stored */
+  restore(stored) {
+    this.all = new Map([...this.all, ...stored]);
+    this.isRestored = true;
+    this.store.marks.onListed();
+  }
+
   /** Another device has shown it. @param {Chat} chat @param {number} id */
   wasRead(chat, id) {
     chat.read = Math.max(chat.read, id);
@@ -87,13 +96,20 @@ export class Chats {
     this.all.delete(name);
     this.listed.delete(name);
     this.doubt();
+    this.#forget(name);
+    if (why) store.showNotice(why);
+    if (this.open === name) store.show('');
+  }
+
+  /** @param {string} name */
+  #forget(name) {
+    const { store } = this;
     store.logs.drop(name);
     store.quotes.drop(name);
     store.places.forget(name);
+    store.copy.onChatGone(name);
     store.notify('onChatGone', name);
     store.activity.drop(({ chat }) => chat === name);
-    if (why) store.showNotice(why);
-    if (this.open === name) store.show('');
   }
 
   /** An address led to a room that one is not in. @param {string} name */
@@ -142,6 +158,7 @@ export class Chats {
       this.all = new Map([...names, ...fresh.keys()].map((name) => [name, /** @type {Chat} */ (fresh.get(name) ?? known.get(name))]));
       this.since.forEach((line) => this.count(line));
       this.all.forEach((chat) => (this.newest = Math.max(this.newest, chat.newest)));
+      for (const name of known.keys()) if (name.startsWith('#') && !this.all.has(name)) this.#forget(name);
       const hasNewRoom = data.some(([, name]) => name.startsWith('#') && !this.listed.has(name));
       if (this.isListed && hasNewRoom) {
         store.directory.fetchArchived();

@@ -59,7 +59,10 @@ function parseDevice([, id, used, list, ...label]) {
   };
 }
 
-/** Lists this device first, and then the others by their last use. @param {Session} session @returns {Promise<{ devices: Device[], problem: string }>} */
+/**
+ * Lists this device first, and then the others by their last use.
+ * @param {Session} session @returns {Promise<{ devices: Device[], problem: string }>}
+ */
 export async function listDevices(session) {
   const { data, problem } = await query(session, ['device']);
   const devices = data.filter(([word]) => word === 'device').map(parseDevice);

@@ -2,7 +2,7 @@
 // Sends an edit only if its message still has the text from which the person started. That text is the edit's *base*. Pure.
 
 import { message } from '../connection/wire.js';
-import { CUT_AT } from './recent-messages.js';
+import { CUT_AT } from './copy/previous-release.js';
 
 /** @import { Line, Reply } from '../connection/wire.js' */
 /** @import { Action, Attempt } from './action-types.js' */

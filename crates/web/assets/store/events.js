@@ -6,11 +6,14 @@ import { chatOf, inside } from '../connection/wire.js';
 /** @import { Line } from '../connection/wire.js' */
 /** @import { Store } from './store.js' */
 
+/** These events change a stored message, but not its text. */
+const MESSAGE_CHANGES = ['reacted', 'unreacted', 'created'];
+
 /** @param {Store} store @param {Line} line */
 export function takeMessage({ alerts, chats, delivery, logs, me, threads, typing }, line) {
   if (line.id === threads.lastReply && threads.folds(line.to)) line.isFolded = true;
   if (chats.isListing) chats.since.push(line);
-  logs.add(chatOf(line, me), line);
+  logs.add(chatOf(line, me), line, true);
   chats.count(line);
   typing.onMessage(line);
   if (line.to === me) delivery.onReceived(line.id);
@@ -22,6 +25,7 @@ export function takeEvent(store, event) {
   const [, name, , what, , value] = event;
   if (what === 'typing') return store.typing.onEvent(event);
   store.threads.onEvent(event);
+  if (MESSAGE_CHANGES.includes(what)) store.copy.touch(name);
   if (store.activity.onEvent(event) || store.about.learned(event)) return;
   // The event may overtake a list of chats that does not know it.
   if (['erased', 'read', 'topic'].includes(what)) store.chats.doubt();

@@ -7,8 +7,6 @@
 
 /** The server takes a room name of this many bytes for one that may have been cut. */
 const CUT_BYTES_MIN = 57;
-/** The browser stores this many group chats, so that the next visit lists them in their place at once. */
-const STORED_MAX = 200;
 
 /** Whether the name alone allows a chat to be a group chat. @param {string} name */
 export const mayBeGroup = (name) =>
@@ -20,13 +18,9 @@ export class Groups {
   isStale = false;
   isAsking = false;
 
-  /** @param {Pick<Store, 'chats' | 'keep' | 'me' | 'session'>} store */
+  /** @param {Pick<Store, 'chats' | 'session'>} store */
   constructor(store) {
     this.store = store;
-  }
-
-  restore() {
-    this.all = new Map(this.store.keep.get('groups', []));
   }
 
   /** @param {string} chat */
@@ -72,7 +66,6 @@ export class Groups {
         this.all = new Map(
           data.map(([, room, members, others]) => [room, { members: Number(members), others: others.split(' ').filter(Boolean) }]),
         );
-        if (store.keep.get('name') === store.me) store.keep.set('groups', data.length ? [...this.all].slice(-STORED_MAX) : undefined);
       },
       { lost: () => (this.isAsking = false) },
     );

@@ -1,9 +1,9 @@
 // @ts-check
 // What the page stores in the browser. Never a password.
 //
-// For all pages: name, ticket, addresses of the replicas, chats marked as unread, whether to notify, whether the cluster may push, the
-// newest lines of chats, pins, display names, faces, the outbox, the cluster's id, the drafts of closed pages. For one page, until it is
-// closed: drafts, and the account to which they belong.
+// For all pages: name, ticket, addresses of the replicas, chats marked as unread, whether to notify, whether the cluster may push, the id
+// of the stored copy (copy/copy.js), pins, the outbox, the cluster's id, the drafts of closed pages. For one page, until it is closed:
+// drafts, and the account to which they belong.
 
 /** @import { Texts } from '../connection/wire.js' */
 

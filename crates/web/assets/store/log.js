@@ -6,11 +6,14 @@ import { dayName, dayOf } from './dates.js';
 
 /** @import { Line } from '../connection/wire.js' */
 /** @import { Action } from './action-types.js' */
+/** @import { Stamp } from './copy/versions.js' */
 /** @import { Attached, Item, Known, Reaction } from './item-types.js' */
 
 /** Lines that one person wrote within this time stand together, under one name. */
 const TOGETHER = 5 * 60_000;
 const FOLDED_MAX = 200;
+/** So many messages are kept of a chat that is not open. */
+export const KEPT = 200;
 
 /** Reads the value of the event `file`. @param {string} value @returns {Attached} */
 export function readFileEvent(value) {
@@ -36,8 +39,22 @@ export class Log {
   events = [];
   /** Lines that were pushed meanwhile. Only the answer shows whether they belong here. @type {Item[]} */
   overtaking = [];
-  /** The newest line that came from the storage of the browser. */
-  restored = 0;
+  /** Whether this connection has confirmed its lines, and has followed them since. */
+  isChecked = false;
+  /** The version of its chat at which its lines were right, if that is known (copy/versions.js). */
+  version = '';
+  /** Up to this id, it has had all messages of its chat. One's own message proves nothing, because its reply can overtake a push. */
+  upTo = 0;
+  /** What has to be fetched: the messages after `upTo`, or all again. @type {'' | 'newer' | 'all'} */
+  lacks = '';
+  /** Counts the reasons to doubt it. A fetch during which this grows does not check it. */
+  doubts = 0;
+  /** The messages whose replies have to be counted again. @type {Set<number>} */
+  uncounted = new Set();
+  /** Whether the stored copy has it as it is. */
+  isSaved = false;
+  /** When its thread was last opened, by the wall clock. */
+  openedAt = 0;
   /** Ids at which an account of this name began: smaller ones were exchanged with an earlier account. @type {number[]} */
   accounts = [];
   /** By the ids of lines, which may come later. @type {Map<number, Known>} */
@@ -60,8 +77,36 @@ export class Log {
     this.root = root;
   }
 
-  get isChecked() {
-    return Boolean(this.from) && !this.asked;
+  get hasLines() {
+    return this.from !== undefined || this.lines.length > 0;
+  }
+
+  /** Whether it may have a text that the cluster has not. */
+  get isInDoubt() {
+    return this.lacks === 'all' || (!this.isChecked && !this.lacks);
+  }
+
+  /** Its lines without the notes. */
+  get messages() {
+    return this.lines.filter((line) => line.from);
+  }
+
+  /** Events may have been missed. With `isWrong`, not even its version can prove it right. */
+  doubt(isWrong = false) {
+    this.doubts++;
+    this.isChecked = false;
+    if (isWrong) [this.version, this.lacks] = ['', 'all'];
+    else if (this.lacks === 'newer') this.lacks = '';
+  }
+
+  /**
+   * Finds out what it lacks. Without a stamp, only events tell of changes.
+   * @param {Stamp} [stamp] of its chat, read after it began to get events
+   */
+  compare(stamp) {
+    if (stamp ? stamp.version !== this.version : !this.isChecked) this.lacks = 'all';
+    else if (stamp && this.isLive && stamp.newest > this.upTo) this.lacks ||= 'newer';
+    else if (!this.lacks) this.isChecked = true;
   }
 
   get isLive() {
@@ -207,17 +252,25 @@ export class Log {
     return new Set(signs).size === signs.length && !signs.some((sign) => /^(unreacted|edited \d+,)/.test(sign));
   }
 
-  /** These lines have a new text, or are erased. So are their quotes. @param {number[]} ids @param {string} [text] */
+  /**
+   * These lines have a new text, or are erased. So are their quotes. Returns whether it has any.
+   * @param {number[]} ids @param {string} [text]
+   */
   amend(ids, text) {
     const all = new Set(ids);
+    let hasAny = false;
     for (const line of [...this.lines, ...this.overtaking, ...this.folded, ...this.originals.values()]) {
       if (!line || !all.has(line.id)) continue;
+      hasAny = true;
       delete line.isCut;
       if (text) line.text = text;
       else if (this.originals.has(line.id)) this.originals.set(line.id, null);
     }
-    if (!text) this.lines = this.lines.filter((line) => !all.has(line.id));
-    if (!text) this.folded = this.folded.filter((line) => !all.has(line.id));
+    if (text || !hasAny) return hasAny;
+    this.lines = this.lines.filter((line) => !all.has(line.id));
+    this.folded = this.folded.filter((line) => !all.has(line.id));
+    this.overtaking = this.overtaking.filter((line) => !all.has(line.id));
+    return true;
   }
 
   /**
@@ -230,10 +283,11 @@ export class Log {
     lines.forEach((line) => this.add(line));
   }
 
-  /** Forgets all but the newest lines, unless some are being fetched. @param {number} most */
+  /** Forgets all but the newest messages, unless some are being fetched. @param {number} most */
   trim(most) {
     if (this.lines.length <= most || this.from === undefined || this.asked) return;
-    this.crop(this.lines.length - most, Infinity);
+    const { messages } = this;
+    if (messages.length > most) this.crop(this.lines.indexOf(messages[messages.length - most]), Infinity);
   }
 
   /** Keeps only the lines at the positions from `start` to before `end`. @param {number} start @param {number} end */
@@ -253,9 +307,9 @@ export class Log {
 
   /** Returns a log with the same lines. */
   copy() {
-    const { from, to, isWhole, accounts, grouped } = this;
+    const { from, to, isWhole, accounts, grouped, isChecked, version, upTo, lacks } = this;
     const originals = new Map([...this.originals].filter(([, line]) => line !== undefined));
-    return Object.assign(new Log(this.chat), { from, to, isWhole, accounts, grouped, originals, lines: [...this.lines], about: structuredClone(this.about) });
+    return Object.assign(new Log(this.chat), { from, to, isWhole, accounts, grouped, isChecked, version, upTo, lacks, originals, lines: [...this.lines], about: structuredClone(this.about) });
   }
 
   /** Returns the numbers of the replies that are here, by the roots of their threads. */

@@ -220,7 +220,10 @@ export class Messages {
 
   /** The connection that makes a change gets no event about it. @param {Action} action @param {string} what @param {string} value */
   #learn({ chat, account }, what, value) {
-    for (const log of this.#needs.logs.list(chat || undefined)) log.learn(what, account, value);
+    for (const log of this.#needs.logs.list(chat || undefined)) {
+      log.learn(what, account, value);
+      log.isSaved = false;
+    }
   }
 
   /** @param {Action} action @param {Reply} reply */

@@ -67,6 +67,10 @@ export class Outbox {
   #storage;
   /** The date of the last tick. What appears in the storage is not older, even if this tab has slept. */
   #tickedAt = Date.now();
+  /** The entries in their order, until that changes. @type {Entry[] | undefined} */
+  #sorted;
+  /** Their actions, until one changes. @type {Action[] | undefined} */
+  #actions;
   #host;
 
   /** @param {OutboxHost} host */
@@ -87,7 +91,7 @@ export class Outbox {
 
   /** All actions, in the order in which they were made. */
   get actions() {
-    return this.#sortEntries().map(({ action }) => action);
+    return (this.#actions ??= this.#sortEntries().map(({ action }) => action));
   }
 
   get waiting() {
@@ -116,7 +120,7 @@ export class Outbox {
   /** Changes copies of messages to show the waiting actions that name them. @param {Item[]} items */
   preview(items) {
     for (const action of this.waiting) {
-      const item = !this.isOutdated(action) && items.find(({ id }) => id && id === action.target);
+      const item = action.target && !this.isOutdated(action) && items.find(({ id }) => id && id === action.target);
       if (item) this.kindOf(action).preview?.(item, action);
     }
   }
@@ -144,10 +148,17 @@ export class Outbox {
     this.pump();
   }
 
-  #readStorage() {
+  /** Follows what another tab has stored for one action. @param {string} key */
+  syncAction(key) {
+    this.#readStorage(key);
+    this.pump();
+  }
+
+  /** @param {string} [only] a key */
+  #readStorage(only) {
     if (!this.#storage?.isOwn) return;
-    const stored = new Map(this.#storage.load().map((action) => [action.key, action]));
-    for (const [key, entry] of this.#entries) if (entry.isStored && !stored.has(key)) this.#onGone(entry);
+    const stored = new Map(this.#storage.load(only).map((action) => [action.key, action]));
+    for (const [key, entry] of this.#entries) if (entry.isStored && (only ?? key) === key && !stored.has(key)) this.#onGone(entry);
     for (const action of stored.values()) {
       const known = this.#entries.get(action.key);
       if (!this.kindOf(action) || (known && (!known.isStored || JSON.stringify(known.action) === JSON.stringify(action)))) continue;
@@ -157,6 +168,7 @@ export class Outbox {
       if (action.isOverdue || entry.action.isOverdue) this.#abort(entry);
       Object.assign(entry, { action, due: this.#host.session.now + TAKE_OVER_AFTER });
       this.#entries.set(action.key, entry);
+      this.#sorted = this.#actions = undefined;
       if (action.error) this.#resolve(entry, { data: [], problem: action.error });
     }
     this.#announce();
@@ -209,7 +221,8 @@ export class Outbox {
     entry.action = { ...entry.action, ...changes };
     // What another tab has removed must not come back.
     if (entry.isStored && this.#storage?.has(key)) entry.isStored = this.#save(entry.action);
-    this.#announce();
+    if (changes.order !== undefined) this.#sorted = undefined;
+    this.#announce(entry.action.kind);
   }
 
   /** The connection or the majority is lost. */
@@ -223,6 +236,7 @@ export class Outbox {
     // After a sleep, the news of other tabs may come later than this tick.
     if (Date.now() - this.#tickedAt > SLEEP) this.#readStorage();
     this.#tickedAt = Date.now();
+    this.#holdOverdue();
     for (const [key, entry] of this.#entries) {
       const { action, attempt, touchedAt = 0 } = entry;
       entry.addedAt ??= now;
@@ -234,10 +248,9 @@ export class Outbox {
     this.pump();
   }
 
-  /** Sends the actions whose turn it is. */
+  /** Sends the actions whose turn it is. @returns {void} */
   pump() {
-    this.#holdOverdue();
-    if (!this.#host.session.isLoggedIn) return;
+    if (!this.#host.session.isLoggedIn) return this.#holdOverdue();
     const now = this.#host.session.now;
     /** The lanes that have an earlier action, and those in which it cannot be passed. @type {Set<string>[]} */
     const [used, closed] = [new Set(), new Set()];
@@ -257,7 +270,13 @@ export class Outbox {
         if (!canBePassed) closed.add(lane);
       }
     }
-    for (const entry of [...urgent, ...others]) this.#send(entry);
+    const due = [...urgent, ...others];
+    // Each tick looks at all. Here, that would make a long outbox slow to drain.
+    if (due.some((entry) => this.#explainOverdue(entry))) {
+      this.#holdOverdue();
+      return this.pump();
+    }
+    for (const entry of due) this.#send(entry);
     for (const entry of this.#entries.values()) if (entry.action.isOverdue && entry.action.error) this.#reviewOverdue(entry);
   }
 
@@ -287,8 +306,8 @@ export class Outbox {
   #explainOverdue({ action, due, seenAt, addedAt = Infinity }) {
     const now = this.#host.session.now;
     if (action.error || due > now) return '';
-    const dates = [action.confirmedAt ?? action.typedAt ?? action.time, seenAt].flatMap((date) => date ?? []);
-    const age = dates.length ? Date.now() - Math.max(...dates) : undefined;
+    const date = Math.max(action.confirmedAt ?? action.typedAt ?? action.time ?? -Infinity, seenAt ?? -Infinity);
+    const age = date > -Infinity ? Date.now() - date : undefined;
     // An open tab would have touched it.
     return explainOverdue(this.#limitOf(action), age, this.#isForeign(action) && now - addedAt >= TAKE_OVER_AFTER);
   }
@@ -336,14 +355,18 @@ export class Outbox {
 
   /** @param {string} key */
   #remove(key) {
-    this.#entries.get(key)?.attempt?.abort();
+    const entry = this.#entries.get(key);
+    entry?.attempt?.abort();
     this.#entries.delete(key);
     this.#storage?.remove(key);
-    this.#announce();
+    this.#sorted = this.#sorted?.filter((other) => other !== entry);
+    this.#announce(entry?.action.kind);
   }
 
   #sortEntries() {
-    return [...this.#entries.values()].sort(({ action: a }, { action: b }) => a.order - b.order || (a.key < b.key ? -1 : 1));
+    return (this.#sorted ??= [...this.#entries.values()].sort(
+      ({ action: a }, { action: b }) => a.order - b.order || (a.key < b.key ? -1 : 1),
+    ));
   }
 
   #nextOrder() {
@@ -363,6 +386,7 @@ export class Outbox {
       const action = { text: '', ...fields, key, order, account: storage.account, cluster: this.#host.session.cluster };
       Object.assign(action, { typedAt: fields.typedAt ?? Date.now(), tab: this.#claim(action) });
       this.#entries.set(key, { action, isStored: this.#save(action), isDelayed: !this.#host.session.isServed, due: 0, resolve });
+      this.#sorted = this.#actions = undefined;
     }
     this.#announce();
     this.pump();
@@ -465,11 +489,15 @@ export class Outbox {
     }
     entry.attempt?.abort();
     this.#entries.delete(entry.action.key);
+    this.#sorted = this.#actions = undefined;
   }
 
-  #announce() {
-    const { actions } = this;
-    for (const [name, kind] of Object.entries(this.#kinds)) kind.onChanged?.(actions.filter((action) => action.kind === name));
+  /** @param {string} [changed] the only kind that has changed, which leaves the order as it is */
+  #announce(changed) {
+    this.#actions = undefined;
+    if (!changed) this.#sorted = undefined;
+    for (const name of changed ? [changed] : Object.keys(this.#kinds))
+      this.#kinds[name].onChanged?.(this.actions.filter(({ kind }) => kind === name));
     this.#host.onChanged();
   }
 }

@@ -1,7 +1,10 @@
 // @ts-check
 // Where the person was reading, in each chat and at each entry of the browser's history. Pure.
 
-/** The first message in view, and how far its row is below the top of the list. `null` stands for the end. @typedef {{ id: number, offset: number } | null} Place */
+/**
+ * The first message in view, and how far its row is below the top of the list. `null` stands for the end.
+ * @typedef {{ id: number, offset: number } | null} Place
+ */
 
 const REMEMBERED_MAX = 500;
 

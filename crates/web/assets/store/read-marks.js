@@ -4,6 +4,7 @@
 import { COUNTED_MAX } from './order.js';
 
 /** @import { Chat } from './chats.js' */
+/** @import { Log } from './log.js' */
 /** @import { Store } from './store.js' */
 
 /** `read` is sent at most so often. */
@@ -17,6 +18,8 @@ class Visit {
   readBefore;
   /** The newest line that was in view. The replica may not know it yet. */
   seen = 0;
+  /** Whether `mark` comes from the stored copy. */
+  isStored = false;
   /** The `mark` whose line has been reached, and the one from which the person reads or skips downwards. */
   reached = NaN;
   readingFrom = NaN;
@@ -37,7 +40,7 @@ export class Marks {
 
   /** Whether the *New* line is known. */
   get isCurrent() {
-    return this.mark !== undefined;
+    return this.mark !== undefined && !this.visit.isStored;
   }
 
   get mark() {
@@ -45,18 +48,20 @@ export class Marks {
   }
 
   set mark(id) {
-    this.visit.mark = id;
+    Object.assign(this.visit, { mark: id, isStored: false });
   }
 
   /** Another chat is open. */
   open() {
     this.visit = new Visit();
-    if (this.store.chats.isListed) this.onListed();
+    if (this.store.chats.isListed || this.store.chats.isRestored) this.onListed();
     this.returnToMark();
   }
 
   /** The counts of the chats are known. */
   onListed() {
+    if (this.visit.isStored) this.visit.mark = this.visit.readBefore = undefined;
+    this.visit.isStored = !this.store.chats.isListed && this.mark === undefined;
     this.visit.mark ??= this.unseen();
     this.visit.readBefore ??= this.store.chats.get(this.store.chats.open)?.read;
   }
@@ -66,7 +71,7 @@ export class Marks {
     const { unreadMarks } = this.store;
     const { open } = this.store.chats;
     const marked = unreadMarks.all.get(open);
-    if (!marked) return;
+    if (!marked || !unreadMarks.isKnown) return;
     this.mark = Math.min(marked - 1, this.unseen());
     unreadMarks.set(open);
   }
@@ -87,12 +92,17 @@ export class Marks {
     if (this.toRead && this.store.session.now - this.readAt >= READ_EVERY) this.tellRead();
   }
 
+  /** A stored copy proves nothing: both the lines and the counts must come from this connection. @param {Log} log */
+  #isChecked(log) {
+    return log.isChecked && this.store.chats.isListed && !this.isBehind;
+  }
+
   /** The newest line of the open chat is in view. */
   see() {
     const { store } = this;
     const chat = store.chats.get(store.chats.open);
     const log = store.logs.shown;
-    if (!store.session.isLoggedIn || !chat || !log?.isLive || log.asked || this.isBehind || this.mark === undefined) return;
+    if (!store.session.isLoggedIn || !chat || !log?.isLive || log.asked || !this.#isChecked(log)) return;
     const endsFolded = store.threads.folds(chat.name) && chat.newest > Math.max(chat.read, log.newest);
     if (chat.unread || endsFolded) this.advance(chat, chat.newest, 0);
   }
@@ -104,7 +114,7 @@ export class Marks {
     const log = this.store.logs.shown;
     const { open } = this.store.chats;
     const chat = chats.get(open);
-    if (!isLoggedIn || !chat?.unread || this.isBehind || !log?.covers(chat.read + 1)) return;
+    if (!isLoggedIn || !chat?.unread || !log?.covers(chat.read + 1) || !this.#isChecked(log)) return;
     const passed = log.lines.filter((line) => line.from && line.from !== me && line.id > chat.read && line.id <= id).length;
     // A count at the limit stands for any number. Only the end of the chat shows that nothing is left.
     if (passed) this.advance(chat, id, chat.unread > COUNTED_MAX ? chat.unread : Math.max(1, chat.unread - passed));
@@ -183,7 +193,7 @@ export class Marks {
       store.chats.wasRead(chat, read);
       store.changed();
     };
-    store.session.ask([op, name, read], done, { isQuiet: true });
+    store.session[store.session.isLoggedIn ? 'ask' : 'act']([op, name, read], done, { isQuiet: true });
   }
 
   /** The open chat counts as unread from this message on, until it is opened again. @param {number} id */

@@ -27,7 +27,10 @@ export function submit(session, fields, own = {}) {
 
 export const NO_CONNECTION = 'This is not available until the servers answer.';
 
-/** Sends a read, which fails if the connection is lost. @param {Session} session @param {Fields} request @returns {Promise<Reply & { problem: string }>} */
+/**
+ * Sends a read, which fails if the connection is lost.
+ * @param {Session} session @param {Fields} request @returns {Promise<Reply & { problem: string }>}
+ */
 export function query(session, request) {
   return new Promise((resolve) => {
     const lost = () => resolve({ code: 'UNREACHABLE', problem: NO_CONNECTION, data: [] });

@@ -33,7 +33,10 @@ export async function checkAccounts(session, names) {
   return unknown.length ? `No account is called ${unknown.map(inside).join(' or ')}.` : '';
 }
 
-/** Adds people to a room. Returns why some were not added, if so. @param {Pick<Store, 'groups' | 'presence' | 'session'>} store @param {string} room @param {string[]} names */
+/**
+ * Adds people to a room. Returns why some were not added, if so.
+ * @param {Pick<Store, 'groups' | 'presence' | 'session'>} store @param {string} room @param {string[]} names
+ */
 export async function addPeople(store, room, names) {
   const problems = await Promise.all(
     names.map(async (name) => {
@@ -49,7 +52,10 @@ export async function addPeople(store, room, names) {
   return problems.filter(Boolean).join(' ');
 }
 
-/** Sets the topic of a room. Returns why it failed, if it did. @param {Pick<Store, 'outbox'>} store @param {string} room @param {string} topic */
+/**
+ * Sets the topic of a room. Returns why it failed, if it did.
+ * @param {Pick<Store, 'outbox'>} store @param {string} room @param {string} topic
+ */
 export async function setTopic(store, room, topic) {
   return (await store.outbox.submit({ kind: 'topic', chat: room, text: topic })).problem;
 }
@@ -70,7 +76,8 @@ async function makePrivate(store, room) {
 
 /**
  * Creates a room. The result has its `name` if it exists now, and a `problem` if anything has failed.
- * @param {Pick<Store, 'chats' | 'directory' | 'groups' | 'me' | 'presence' | 'session'>} store @param {string} wanted @param {boolean} isPrivate @param {string[]} people
+ * @param {Pick<Store, 'chats' | 'directory' | 'groups' | 'me' | 'presence' | 'session'>} store @param {string} wanted
+ * @param {boolean} isPrivate @param {string[]} people
  * @returns {Promise<{ name?: string, problem: string }>}
  */
 export async function createRoom(store, wanted, isPrivate, people) {
@@ -96,7 +103,8 @@ export async function createRoom(store, wanted, isPrivate, people) {
 
 /**
  * Finds or creates the private room of exactly these people and this account.
- * @param {Pick<Store, 'chats' | 'directory' | 'groups' | 'me' | 'presence' | 'session'>} store @param {string[]} people @returns {ReturnType<typeof createRoom>}
+ * @param {Pick<Store, 'chats' | 'directory' | 'groups' | 'me' | 'presence' | 'session'>} store @param {string[]} people
+ * @returns {ReturnType<typeof createRoom>}
  */
 export async function openGroup(store, people) {
   const existing = store.groups.find(people);

@@ -8,7 +8,7 @@ import { LIMITS } from './action-limits.js';
 
 export class Stars {
   /** @type {Set<string>} */
-  #stored = new Set();
+  stored = new Set();
   /** @type {Action[]} */
   #waiting = [];
   /** The events that came while the list was being fetched, whose answer may be older. @type {Map<string, boolean>} */
@@ -37,7 +37,7 @@ export class Stars {
 
   /** @returns {Set<string>} */
   get all() {
-    const all = new Set(this.#stored);
+    const all = new Set(this.stored);
     for (const { chat, isOn } of this.#waiting) all[isOn ? 'add' : 'delete'](chat);
     return all;
   }
@@ -46,7 +46,7 @@ export class Stars {
     this.#overtaking.clear();
     this.store.session.ask(['star'], ({ code, data }) => {
       if (code) return;
-      this.#stored = new Set(data.map(([, chat]) => chat));
+      this.stored = new Set(data.map(([, chat]) => chat));
       this.#overtaking.forEach((isOn, chat) => this.learn(chat, isOn));
     });
   }
@@ -58,7 +58,7 @@ export class Stars {
 
   /** @param {string} chat @param {boolean} isOn */
   learn(chat, isOn) {
-    this.#stored[isOn ? 'add' : 'delete'](chat);
+    this.stored[isOn ? 'add' : 'delete'](chat);
     this.#overtaking.set(chat, isOn);
   }
 }

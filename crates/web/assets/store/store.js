@@ -28,11 +28,15 @@ import { Threads } from './threads.js';
 import { Typing } from './typing.js';
 import { warnAboutMentions } from './unmatched-mentions.js';
 import { UnreadMarks } from './unread-marks.js';
-import { saved } from './recent-messages.js';
+import { Copy } from './copy/copy.js';
+import { Upkeep } from './copy/upkeep.js';
+import { Versions } from './copy/versions.js';
 
 /** @import { Session } from '../connection/session.js' */
 /** @import { Line } from '../connection/wire.js' */
+/** @import { Database } from './copy/database.js' */
 /** @import { Keep } from './keep.js' */
+/** @import { Log } from './log.js' */
 
 /**
  * What the store tells the features.
@@ -40,6 +44,7 @@ import { saved } from './recent-messages.js';
  * @property {(line: Line) => void} onSent a message from this page is stored
  * @property {(line: Line) => void} onAlert a message deserves a notification
  * @property {(ids: number[], text?: string) => void} onAmended these messages have a new text, or are erased
+ * @property {(log: Log) => void} onLogFetched all its lines have been fetched, for the first time or because they may have changed
  * @property {(name: string) => void} onChatGone the account cannot read this chat any more
  * @property {(list: { isComplete: boolean, hasNewRoom: boolean }) => void} onChatsListed
  */
@@ -49,6 +54,7 @@ import { saved } from './recent-messages.js';
  * @property {Session} session
  * @property {Keep} keep the storage that all tabs share
  * @property {Keep} tab
+ * @property {(onLost: () => void) => Database} openDatabase
  * @property {() => void} changed asks for a draw
  * @property {(text: string) => void} showNotice
  * @property {<K extends keyof StoreHooks>(hook: K, ...args: Parameters<StoreHooks[K]>) => void} notify
@@ -57,6 +63,8 @@ import { saved } from './recent-messages.js';
 export class Store {
   chats = new Chats(this);
   logs = new Logs(this);
+  versions = new Versions(this);
+  upkeep = new Upkeep(this);
   threads = new Threads(this);
   activity = new Activity(this);
   marks = new Marks(this);
@@ -77,7 +85,7 @@ export class Store {
   quotes = new Quotes(this);
 
   /** @param {StoreHost} host */
-  constructor({ me, session, keep, tab, changed, showNotice, notify }) {
+  constructor({ me, session, keep, tab, openDatabase, changed, showNotice, notify }) {
     this.me = me;
     this.session = session;
     this.keep = keep;
@@ -86,6 +94,8 @@ export class Store {
     this.showNotice = showNotice;
     this.notify = notify;
     const { chats, logs, marks, threads } = this;
+    /** @type {Copy} */
+    this.copy = new Copy(this, openDatabase);
     this.delivery = new Delivery(session);
     /** @type {Outbox} */
     this.outbox = new Outbox({ session, onChanged: changed, showNotice, recheck: (chat) => logs.get(chat) && logs.checkNext(chat) });
@@ -113,14 +123,13 @@ export class Store {
     const { keep, tab, me } = this;
     this.outbox.open(keep, tab, me);
     takeDrafts(keep, tab, me);
-    this.people.restore();
-    this.groups.restore();
-    Object.keys(saved(keep)).forEach((name) => this.chats.meet(name));
     this.alerts.levels = new Map(keep.get('muted', []).map((/** @type {string} */ name) => [name, 'nothing']));
+    this.copy.open();
   }
 
   close() {
     this.outbox.close();
+    this.copy.close();
   }
 
   /** Opens a chat, or none. @param {string} name */
@@ -133,9 +142,12 @@ export class Store {
     this.threads.onChatOpened();
     if (name) {
       if (!name.startsWith('#')) this.chats.meet(name);
-      this.logs.open(name);
+      const log = this.logs.open(name);
+      // Only a history tells that a name has gone to a new account.
+      if (log.isChecked && !name.startsWith('#')) log.lacks ||= 'newer';
+      this.copy.load(name);
       this.people.refresh([name]);
-      if (this.session.isLoggedIn) this.logs.refresh(name);
+      this.logs.refresh();
       this.presence.look();
     }
     this.changed();
@@ -149,15 +161,18 @@ export class Store {
     this.unreadMarks.fetch();
     this.directory.fetchArchived();
     this.marks.resume();
-    this.logs.refresh(this.chats.open);
+    this.logs.refresh();
     this.stars.fetch();
   }
 
   /** @param {boolean} hasFirstScreen whether `fetchFirstScreen` has followed the request */
   onLoggedIn(hasFirstScreen) {
     this.outbox.sync();
+    this.copy.onServed();
+    // On the same connection, events may have been missed before this login.
+    if (!hasFirstScreen) this.#checkLogs();
     if (!hasFirstScreen) this.fetchFirstScreen();
-    this.logs.check(true);
+    else this.logs.refresh();
     this.activity.sendSeen();
     this.#fetchRest();
     this.typing.subscribe();
@@ -170,11 +185,17 @@ export class Store {
     this.directory.fetchArchived();
     this.stars.fetch();
     this.chats.list();
-    this.logs.check();
+    this.#checkLogs();
     this.#fetchRest();
   }
 
+  #checkLogs() {
+    this.versions.forget();
+    this.logs.check();
+  }
+
   #fetchRest() {
+    this.upkeep.restart();
     this.quotes.expire();
     this.activity.check();
     this.alerts.fetchLevels();
@@ -183,6 +204,7 @@ export class Store {
 
   /** What was asked may have been done. */
   onDisconnected() {
+    this.versions.forget();
     this.logs.down();
     this.activity.down();
     this.delivery.onDisconnected();
@@ -193,18 +215,24 @@ export class Store {
   /** Does what is due. */
   tick() {
     this.typing.tick();
-    this.logs.remember();
     this.outbox.tick();
+    this.copy.tick();
     if (!this.session.isLoggedIn) return;
-    const { delivery, marks, presence, logs, alerts, groups, traits, people, quotes } = this;
-    for (const part of [delivery, marks, presence, logs, alerts, groups, traits, people, quotes]) part.tick();
+    const { delivery, marks, presence, alerts, groups, traits, people, quotes } = this;
+    for (const part of [delivery, marks, presence, alerts, groups, traits, people, quotes]) part.tick();
     this.activity.findTopLevelReplies();
+    this.upkeep.tick();
   }
 
   /** Whether the next tick should come soon. */
   get isBusy() {
     return Boolean(
-      this.marks.toRead || this.typing.others.length || this.logs.unchecked.size || this.delivery.isBusy || this.outbox.isBusy,
+      this.marks.toRead ||
+      this.typing.others.length ||
+      !this.copy.isLoaded ||
+      (this.session.isServed && this.upkeep.isBusy) ||
+      this.delivery.isBusy ||
+      this.outbox.isBusy,
     );
   }
 }

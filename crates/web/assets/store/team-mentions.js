@@ -23,7 +23,10 @@ export const roomOnCall = (name, chat) => (name === ON_CALL ? chat : `#${name.sl
 /** @param {Pick<Store, 'chats' | 'directory'>} store @param {string} room */
 export const knowsRoom = ({ chats, directory }, room) => room.startsWith('#') && (chats.all.has(room) || directory.rooms.has(room));
 
-/** Whether a name is known to be that of an active person, who comes before any team. @param {Pick<Store, 'directory'>} store @param {string} name */
+/**
+ * Whether a name is known to be that of an active person, who comes before any team.
+ * @param {Pick<Store, 'directory'>} store @param {string} name
+ */
 export const isPerson = ({ directory }, name) => directory.hasAccount(name) && directory.isReachable(name);
 
 /** Returns those names of one mention that can mean a team. One before a slash cannot. @param {string[]} names */
@@ -33,7 +36,10 @@ function listTeamNames(names) {
   return names.filter((name) => name !== scope);
 }
 
-/** Returns the name by which one mention means a known team, if it does. @param {Pick<Store, 'chats' | 'directory'>} store @param {string[]} names @param {string} chat */
+/**
+ * Returns the name by which one mention means a known team, if it does.
+ * @param {Pick<Store, 'chats' | 'directory'>} store @param {string[]} names @param {string} chat
+ */
 export function findTeam(store, names, chat) {
   const isTeam = (/** @type {string} */ name) =>
     (isOnCallName(name) && knowsRoom(store, roomOnCall(name, chat))) || (name !== ON_CALL && knowsRoom(store, `#${name}`));
@@ -48,7 +54,10 @@ export const mayMentionOnCall = (text) => findMentions(text).some((names) => lis
 export const mayMentionOwnTeam = ({ chats }, text) =>
   mayMentionOnCall(text) || findMentions(text).some((names) => listTeamNames(names).some((name) => chats.all.has(`#${name}`)));
 
-/** Returns the mentions of a text that may mean a room, even one that is too new to be known. @param {Pick<Store, 'directory'>} store @param {string} text */
+/**
+ * Returns the mentions of a text that may mean a room, even one that is too new to be known.
+ * @param {Pick<Store, 'directory'>} store @param {string} text
+ */
 export const listPossibleRooms = (store, text) =>
   findMentions(text).filter(
     (names) => listTeamNames(names).length && !names.includes(ON_CALL) && !names.some((name) => isPerson(store, name)),
@@ -57,7 +66,8 @@ export const listPossibleRooms = (store, text) =>
 /**
  * Sets the names that a row highlights: `mentioned` has all, `everyone` those that stand for a group with the reader, and `teams` those of
  * teams, each with the person who was on call, if any.
- * @param {Pick<Store, 'chats' | 'directory' | 'me'>} store @param {Item} item @param {string[]} everyone the names for all members of its chat
+ * @param {Pick<Store, 'chats' | 'directory' | 'me'>} store @param {Item} item
+ * @param {string[]} everyone the names for all members of its chat
  */
 export function markMentions(store, item, everyone) {
   const isAccount = (/** @type {string} */ name) => everyone.includes(name) || (name !== 'all' && store.directory.hasAccount(name));

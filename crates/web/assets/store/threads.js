@@ -3,8 +3,9 @@
 // *folded*: it is shown only in its thread, unless it was broadcast. Pure.
 
 import { LIMITS } from './action-limits.js';
-import { Log } from './log.js';
+import { KEPT, Log } from './log.js';
 
+/** @import { Reply } from '../connection/wire.js' */
 /** @import { ActionKind } from './action-types.js' */
 /** @import { Item } from './item-types.js' */
 /** @import { Store } from './store.js' */
@@ -16,12 +17,16 @@ import { Log } from './log.js';
 
 /** The most ids that the request `threads` takes. */
 const IDS_MAX = 100;
-/** With more summaries, all are forgotten when a chat is opened. */
+/** With more summaries, those that no log needs are forgotten when a chat is opened. */
 const SUMMARIES_MAX = 5000;
+/** So many threads are kept after they were opened. */
+const RECENT_MAX = 20;
 
 export class Threads {
   /** The messages of the open thread, which belongs to the open chat. @type {Log | undefined} */
   log;
+  /** The live logs of the threads that were opened last, by their roots, the last one at the end. @type {Map<number, Log>} */
+  recent = new Map();
   /** Why the open thread cannot be fetched. */
   problem = '';
   /** By the roots of their threads. @type {Map<number, ThreadSummary>} */
@@ -47,7 +52,7 @@ export class Threads {
     },
   };
 
-  /** @param {Pick<Store, 'activity' | 'chats' | 'logs' | 'marks' | 'me' | 'outbox' | 'session'>} store */
+  /** @param {Pick<Store, 'activity' | 'chats' | 'copy' | 'logs' | 'marks' | 'me' | 'outbox' | 'session'>} store */
   constructor(store) {
     this.store = store;
   }
@@ -66,30 +71,77 @@ export class Threads {
     const { store } = this;
     this.close();
     this.counted.delete(id);
-    this.log = new Log(store.chats.open, isAtEnd ? undefined : id, store.logs.shown?.findRoot(id) ?? id);
+    const { open } = store.chats;
+    const root = this.#findKnownRoot(id) ?? id;
+    const known = this.recent.get(root);
+    const fits = known?.from && known.chat === open && known.isLive && (isAtEnd || known.covers(id) || !store.session.isServed);
+    this.log = fits ? known : new Log(open, isAtEnd ? undefined : id, root);
     this.problem = '';
-    if (!store.session.isServed) this.copyFromChat(this.log);
-    if (store.session.isLoggedIn) store.logs.reload(this.log);
+    if (fits) this.remember(known);
+    else if (!store.session.isServed) this.copyFromChat(this.log);
+    store.logs.refresh();
+  }
+
+  /** Returns the root of a message of the open chat, if a log tells that it has one. @param {number} id */
+  #findKnownRoot(id) {
+    const logs = this.store.logs.list(this.store.chats.open);
+    const root = logs.find((log) => log.root && log.from && log.find(id))?.root ?? Math.min(id, ...logs.map((log) => log.findRoot(id)));
+    return root === id ? undefined : root;
+  }
+
+  /** A thread has been opened. If its log does not reach its end, the upkeep fetches another. @param {Log} log */
+  remember(log) {
+    const { chat, root } = log;
+    const known = [log, this.recent.get(root)].find((one) => one?.isLive) ?? new Log(chat, undefined, root);
+    this.#keep(Object.assign(known, { openedAt: Date.now(), isSaved: false }));
+  }
+
+  /** Takes a log of the stored copy. @param {Log} log */
+  adopt(log) {
+    this.#keep(log);
+    const shown = this.log;
+    if (shown && !shown.from && !shown.asked && shown.chat === log.chat && (shown.root === log.root || log.find(shown.root)))
+      this.log = log;
+  }
+
+  /** @param {Log} log */
+  #keep(log) {
+    this.recent.delete(log.root);
+    const all = [...this.recent.values(), log].sort((a, b) => a.openedAt - b.openedAt);
+    this.recent = new Map(all.map((one) => [one.root, one]));
+    for (const old of all.slice(0, -RECENT_MAX)) this.forget(old);
+  }
+
+  /** @param {Log} log */
+  forget(log) {
+    this.recent.delete(log.root);
+    this.store.copy.remove(log);
   }
 
   close() {
     const { log } = this;
-    const chat = log && this.folds(log.chat) && this.store.logs.get(log.chat);
+    const chat = log?.isChecked && !log.isInDoubt && this.folds(log.chat) && this.store.logs.get(log.chat);
     if (chat) chat.fold(log.lines.filter(({ id }) => id !== log.root));
     this.log = undefined;
+    if (log && this.recent.get(log.root) === log) {
+      log.trim(KEPT);
+      if (!log.isLive) this.remember(log);
+    }
   }
 
   /** Another chat is open. */
   onChatOpened() {
     this.recount();
-    if (this.summaries.size > SUMMARIES_MAX) this.summaries.clear();
+    if (this.summaries.size <= SUMMARIES_MAX) return;
+    const needed = new Set(this.store.logs.list().flatMap(({ lines }) => lines.map(({ id }) => id)));
+    this.summaries = new Map([...this.summaries].filter(([root, { replies }]) => replies && needed.has(root)));
   }
 
   /** Finds the root of a message that the open chat does not show, or 0 if it is in no thread. @param {number} id @param {(root: number) => void} done */
   findRoot(id, done) {
     const { store } = this;
     const { open } = store.chats;
-    if (!this.folds(open) || !store.session.isLoggedIn) return done(0);
+    if (!this.folds(open) || !store.session.isServed) return done(this.folds(open) ? (this.#findKnownRoot(id) ?? 0) : 0);
     store.session.ask(['threads', id], ({ data }) => open === store.chats.open && done(Number(data[0]?.[1] ?? 0)));
   }
 
@@ -126,10 +178,8 @@ export class Threads {
 
   /** The request `thread` was refused. @param {Log} log */
   onRefused(log) {
-    log.lines = [];
-    log.startAt(0);
-    log.to = Infinity;
-    this.problem = 'This thread does not exist any more.';
+    this.forget(log);
+    if (log === this.log) this.problem = 'This thread does not exist any more.';
   }
 
   /** The message to which the thread's field replies. Only a message that still exists can be replied to. */
@@ -142,11 +192,8 @@ export class Threads {
 
   /** A message of the open chat has a new reply. @param {number} original */
   onReply(original) {
-    const { store, log } = this;
     if (this.answered.size >= IDS_MAX) this.recount();
     else this.answered.add(original);
-    // Only the server knows whether the original is in the part of the thread that is not loaded.
-    if (log?.isLive && original > log.root && original < Number(log.from)) store.logs.checkNext(log.chat);
   }
 
   /** If an erased message had replies, one of those takes its place in the room. @param {string} chat @param {number[]} ids */
@@ -195,26 +242,48 @@ export class Threads {
     this.answered.clear();
     for (const id of ids) this.counted.add(id);
     this.isCounting = true;
-    this.store.session.ask(
-      ['threads', ids.join(','), ...(withDetails ? ['details'] : [])],
-      ({ code, data }) => {
-        this.isCounting = false;
-        if (code) return;
-        for (const id of ids) this.summaries.delete(id);
-        for (const [word, root, ...fields] of data) {
-          if (word === 'thread') this.summaries.set(Number(root), { replies: Number(fields[0]), newest: 0, time: 0, names: [] });
-          if (word !== 'thread_details') continue;
-          const [state, newest, time, names] = fields;
-          const details = {
-            isFollowing: state === 'following',
-            newest: Number(newest),
-            time: Date.parse(time),
-            names: names.split(' ').filter(Boolean),
-          };
-          Object.assign(this.summaries.get(Number(root)) ?? {}, details);
-        }
-      },
-      { lost: () => (this.isCounting = false) },
-    );
+    this.#ask(this.store.chats.open, ids, withDetails, () => (this.isCounting = false));
+  }
+
+  /**
+   * Brings the summaries of a stored chat up to date. Most messages have no replies, so only the others get their details.
+   * @param {Log} log
+   */
+  countReplies(log) {
+    const ids = [...log.uncounted].slice(0, IDS_MAX);
+    for (const id of ids) log.uncounted.delete(id);
+    const lost = () => ids.forEach((id) => log.uncounted.add(id));
+    /** @param {Reply} reply */
+    const onReply = ({ code, data }) => {
+      const roots = data.map(([, root]) => Number(root));
+      log.isSaved = false;
+      for (const id of code ? [] : ids) if (!roots.includes(id) && this.summaries.get(id)?.replies) this.summaries.delete(id);
+      if (roots.length) this.#ask(log.chat, roots, true, (isLost) => isLost && lost());
+    };
+    this.store.session.ask(['threads', ids.join(',')], onReply, { lost });
+  }
+
+  /** @param {string} chat @param {number[]} ids @param {boolean} withDetails @param {(isLost: boolean) => void} onEnd */
+  #ask(chat, ids, withDetails, onEnd) {
+    /** @param {Reply} reply */
+    const onReply = ({ code, data }) => {
+      onEnd(false);
+      if (code) return;
+      for (const id of ids) this.summaries.delete(id);
+      for (const [word, root, ...fields] of data) {
+        if (word === 'thread') this.summaries.set(Number(root), { replies: Number(fields[0]), newest: 0, time: 0, names: [] });
+        if (word !== 'thread_details') continue;
+        const [state, newest, time, names] = fields;
+        const details = {
+          isFollowing: state === 'following',
+          newest: Number(newest),
+          time: Date.parse(time) || 0,
+          names: names.split(' ').filter(Boolean),
+        };
+        Object.assign(this.summaries.get(Number(root)) ?? {}, details);
+      }
+      this.store.copy.touch(chat);
+    };
+    this.store.session.ask(['threads', ids.join(','), ...(withDetails ? ['details'] : [])], onReply, { lost: () => onEnd(true) });
   }
 }

@@ -22,7 +22,10 @@ function describeOutsiders(names, chat) {
   return `${subject} not in ${inside(chat)}, and cannot read this. Add them with /invite, or by clicking the room's name.`;
 }
 
-/** Says why the name of a team has reached nobody, or nothing if it is another name. @param {Pick<Store, 'chats' | 'directory'>} store @param {string[]} line @param {string} chat */
+/**
+ * Says why the name of a team has reached nobody, or nothing if it is another name.
+ * @param {Pick<Store, 'chats' | 'directory'>} store @param {string[]} line @param {string} chat
+ */
 function describeTeam(store, [, name, kind], chat) {
   if (isPerson(store, name)) return '';
   const room = isOnCallName(name) ? roomOnCall(name, chat) : `#${name}`;
@@ -37,7 +40,10 @@ function describeShadowed([, name, room]) {
   return `Sent, but ${inside(`@${name}`)} means the account of that name, and not the person on call in ${inside(room)}.${remedy}`;
 }
 
-/** Asks which names in a message that was just sent match no one in its chat, and tells the writer. @param {Pick<Store, 'chats' | 'directory' | 'session' | 'showNotice'>} store @param {Line} line */
+/**
+ * Asks which names in a message that was just sent match no one in its chat, and tells the writer.
+ * @param {Pick<Store, 'chats' | 'directory' | 'session' | 'showNotice'>} store @param {Line} line
+ */
 export function warnAboutMentions(store, { id, to, text }) {
   if (!findMentions(text).length) return;
   // The writer's connection has not got the event that says who was on call.

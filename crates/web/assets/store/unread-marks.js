@@ -29,8 +29,9 @@ export class UnreadMarks {
   fetch() {
     this.store.session.ask(['unread'], ({ data }) => {
       this.stored = new Map(data.map(([, chat, id]) => [chat, Number(id)]));
-      if (!this.isKnown) this.store.marks.returnToMark();
+      if (this.isKnown) return;
       this.isKnown = true;
+      this.store.marks.returnToMark();
     });
   }
 

@@ -13,7 +13,10 @@ const REMARK = /\s*[(|[].*|\s[-–—·/]\s.*/;
 
 /** @type {(name: string) => string} */
 let displayNameOf = () => '';
-/** `find` returns the URL of a person's picture, or an empty string. `list` returns all that it depends on. @type {{ find(name: string): string, list(): unknown }} */
+/**
+ * `find` returns the URL of a person's picture, or an empty string. `list` returns all that it depends on.
+ * @type {{ find(name: string): string, list(): unknown }}
+ */
 let faces = { find: () => '', list() {} };
 let colourOf = assignColours([]);
 /** The accounts from which the colours were assigned. @type {ReadonlySet<string> | undefined} */

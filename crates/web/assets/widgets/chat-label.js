@@ -21,7 +21,10 @@ export function chatIcon(store, name) {
   return store.directory.isPrivate(name) ? icon('lock', 'private') : icon('hash');
 }
 
-/** Returns all that the label of a chat shows. @param {Pick<Store, 'directory' | 'groups' | 'people' | 'traits'>} store @param {string} name */
+/**
+ * Returns all that the label of a chat shows.
+ * @param {Pick<Store, 'directory' | 'groups' | 'people' | 'traits'>} store @param {string} name
+ */
 export function describeChatLabel({ directory, groups, people, traits }, name) {
   const describe = (/** @type {string} */ account) => ({ name: account, displayName: people.get(account).displayName });
   const person = name.startsWith('#') ? undefined : describe(name);
@@ -36,7 +39,10 @@ export function describeChatLabel({ directory, groups, people, traits }, name) {
   };
 }
 
-/** Fills `element` with the label of a chat, unless it already has that label. @param {HTMLElement} element @param {Pick<Store, 'directory' | 'groups' | 'people' | 'traits'>} store @param {string} name */
+/**
+ * Fills `element` with the label of a chat, unless it already has that label.
+ * @param {HTMLElement} element @param {Pick<Store, 'directory' | 'groups' | 'people' | 'traits'>} store @param {string} name
+ */
 export function drawChatLabel(element, store, name) {
   const label = describeChatLabel(store, name);
   if (!hasChanged(element, label)) return;

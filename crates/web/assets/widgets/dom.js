@@ -58,7 +58,10 @@ export const isTouch = () => matchesMedia('(pointer: coarse)');
 /** Safari ends a composition before the key that accepts it, which has this code. @param {KeyboardEvent} event */
 export const isComposing = (event) => event.isComposing || event.keyCode === 229;
 
-/** Calls a function when one of these elements changes its size, until the signal aborts. @param {Element[]} elements @param {() => void} onResize @param {AbortSignal} signal */
+/**
+ * Calls a function when one of these elements changes its size, until the signal aborts.
+ * @param {Element[]} elements @param {() => void} onResize @param {AbortSignal} signal
+ */
 export function watchSizes(elements, onResize, signal) {
   const observer = new ResizeObserver(onResize);
   for (const element of elements) observer.observe(element);

@@ -26,7 +26,8 @@ export const splitNames = (typed) =>
 
 /**
  * `names` returns the chosen people, including a name that is typed but not yet a chip.
- * @param {Pick<Store, 'directory' | 'me' | 'people' | 'search' | 'session'>} store @param {string[]} excluded the people who are not offered @param {() => void} [changed] is called when the choice changes
+ * @param {Pick<Store, 'directory' | 'me' | 'people' | 'search' | 'session'>} store
+ * @param {string[]} excluded the people who are not offered @param {() => void} [changed] is called when the choice changes
  */
 export function makePeoplePicker(store, excluded, changed) {
   /** @type {Set<string>} */

@@ -45,7 +45,10 @@ export function makeQuotes({ from, text }) {
   return [group];
 }
 
-/** Whether the reader has access to the chat of a link, as far as the page knows. @param {Pick<Store, 'chats' | 'directory' | 'me'>} store @param {{ chat: string, by: string }} link */
+/**
+ * Whether the reader has access to the chat of a link, as far as the page knows.
+ * @param {Pick<Store, 'chats' | 'directory' | 'me'>} store @param {{ chat: string, by: string }} link
+ */
 function hasAccess({ chats, directory, me }, { chat, by }) {
   if (!chat.startsWith('#')) return chat === me || by === me || by === PAGER;
   return chats.all.has(chat) || directory.rooms.get(chat)?.isPrivate === false;
@@ -79,7 +82,11 @@ function fill(element, store) {
   element.replaceChildren(head, ' ', excerpt);
 }
 
-/** Returns the function that updates all quotes of the page. @param {Pick<Store, 'changed' | 'chats' | 'directory' | 'groups' | 'me' | 'people' | 'quotes'>} store @param {() => string[]} listSites gives the cluster's addresses @param {AbortSignal} signal */
+/**
+ * Returns the function that updates all quotes of the page.
+ * @param {Pick<Store, 'changed' | 'chats' | 'directory' | 'groups' | 'me' | 'people' | 'quotes'>} store
+ * @param {() => string[]} listSites gives the cluster's addresses @param {AbortSignal} signal
+ */
 export function setUpQuotes(store, listSites, signal) {
   const quotes = /** @type {HTMLCollectionOf<HTMLElement>} */ (document.getElementsByClassName('linked-message'));
   /** @type {Set<Element>} */

@@ -121,7 +121,7 @@ export function setUpActivity(needs, others) {
       extendTo(ROWS);
     }
     const other = findOther();
-    const rows = activity.listed && !other ? arrangeItems(activity.listed.values(), activity.listChats(), filter) : [];
+    const rows = activity.listed && !other ? arrangeItems(activity.listItems(), activity.listChats(), filter) : [];
     if (!other && (activity.next === Infinity || (rows.length < rowsMax && pagesLeft > 0)) && activity.fetchOlder()) pagesLeft--;
     const items = rows.filter(({ wasNew }, at) => at < (wasNew ? Math.max(rowsMax, NEW_ROWS_MAX) : rowsMax));
     shownRows = items.map((row) => {

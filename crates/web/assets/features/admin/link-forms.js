@@ -23,7 +23,10 @@ const ROOMS_MAX = 20;
 
 const PASSWORD_HINT = 'Creating a link needs your password.';
 
-/** Offers the rooms that the admin can see. @param {Needs} needs @param {string[]} chosen @param {string[]} [offered] if the form was open before */
+/**
+ * Offers the rooms that the admin can see.
+ * @param {Needs} needs @param {string[]} chosen @param {string[]} [offered] if the form was open before
+ */
 function roomsField(needs, chosen, offered) {
   const names =
     offered ?? [...new Set([...needs.directory.rooms.keys(), ...needs.chats.listed])].filter((name) => name.startsWith('#')).sort();

@@ -40,7 +40,10 @@ export async function listLinks(session) {
 /** Revokes a link, and resolves with the reason if that has failed. @param {Session} session @param {string} id */
 export const revokeLink = async (session, id) => (await submit(session, ['admin', 'revoke', id])).problem;
 
-/** Checks that links can be asked for now, and fetches the existing ones. @param {Needs} needs @param {string} password @returns {ReturnType<typeof listLinks>} */
+/**
+ * Checks that links can be asked for now, and fetches the existing ones.
+ * @param {Needs} needs @param {string} password @returns {ReturnType<typeof listLinks>}
+ */
 async function prepare(needs, password) {
   if (!password && !needs.passwords.isLinked()) return { links: [], problem: 'Type your password.' };
   if (!needs.session.isServed) return { links: [], problem: 'Links cannot be created while the servers are out of reach.' };
@@ -101,7 +104,10 @@ export async function createLink(needs, password, kind, args) {
   return { token, problem: explain(reply, REFUSALS) };
 }
 
-/** Revokes the links that attempts without a reply have created. No one knows their tokens. @param {Needs} needs @param {string} kind @param {string[]} keptIds */
+/**
+ * Revokes the links that attempts without a reply have created. No one knows their tokens.
+ * @param {Needs} needs @param {string} kind @param {string[]} keptIds
+ */
 async function revokeLostLinks(needs, kind, keptIds) {
   const { links } = await listLinks(needs.session);
   for (const link of links) {

@@ -10,7 +10,10 @@ import { submit } from '../../store/requests.js';
 /** One step of the list of people reads at most this many pages, because a page of a search can be empty. */
 const PEOPLE_PAGES_MAX = 10;
 
-/** Fetches the next people whose names contain a text. `next` is empty at the end of the list. @param {Needs} needs @param {string} typed */
+/**
+ * Fetches the next people whose names contain a text. `next` is empty at the end of the list.
+ * @param {Needs} needs @param {string} typed
+ */
 export async function listPeople(needs, typed, after = '') {
   const text = asText(typed)
     .trim()
@@ -38,7 +41,10 @@ export async function listNewcomers(needs) {
   return { people, hasMore: true, problem: '' };
 }
 
-/** The result's `data` says what a suspension has revoked, and what still works. @param {Needs} needs @param {string} name @param {boolean} isSuspended */
+/**
+ * The result's `data` says what a suspension has revoked, and what still works.
+ * @param {Needs} needs @param {string} name @param {boolean} isSuspended
+ */
 export async function setSuspended(needs, name, isSuspended) {
   const { data, problem } = await submit(needs.session, ['admin', isSuspended ? 'suspend' : 'resume', name]);
   needs.traits.refresh([name]);

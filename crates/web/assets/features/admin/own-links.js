@@ -8,7 +8,10 @@ import { listLinks } from './links.js';
 
 const KIND_NAMES = { invite: 'invitation', welcome: 'welcome link', reset: 'reset link' };
 
-/** Returns a paragraph that gets the numbers as soon as they are known, and is empty if there are no such links. @param {Pick<Needs, 'me' | 'profile' | 'session'>} needs */
+/**
+ * Returns a paragraph that gets the numbers as soon as they are known, and is empty if there are no such links.
+ * @param {Pick<Needs, 'me' | 'profile' | 'session'>} needs
+ */
 export function warnAboutOwnLinks(needs) {
   const warning = el('p', { className: 'caution', role: 'status' });
   if (!needs.profile.isAdmin) return warning;

@@ -55,7 +55,10 @@ function makeRow(session, access) {
   return row;
 }
 
-/** Returns nothing if there is nothing to say. @param {Session} session @param {string} name of the suspended account @param {Access[]} accesses */
+/**
+ * Returns nothing if there is nothing to say.
+ * @param {Session} session @param {string} name of the suspended account @param {Access[]} accesses
+ */
 export function drawRemainingAccess(session, name, accesses) {
   const sections = SECTIONS.flatMap(({ state, title, note }) => {
     const rows = accesses.filter((access) => access.state === state).map((access) => makeRow(session, access));

@@ -12,6 +12,7 @@ import { Uploads } from './uploads.js';
 const NEEDS = /** @type {const} */ ([
   'changed',
   'chats',
+  'copy',
   'keep',
   'logs',
   'me',
@@ -30,9 +31,16 @@ export const attachments = defineFeature({
   needs: NEEDS,
   /** @param {Needs} needs */
   create(needs) {
-    const { changed, keep, logs, messages, outbox, transfer } = needs;
+    const { changed, copy, keep, logs, messages, outbox, transfer } = needs;
     const pictures = (needs.pictures = new PictureCache());
-    const uploads = new Uploads({ outbox, keep, transfer, split: (whole) => messages.split(whole), onChanged: changed });
+    const uploads = new Uploads({
+      outbox,
+      keep,
+      transfer,
+      split: (whole) => messages.split(whole),
+      makeRoom: () => copy.giveWay(),
+      onChanged: changed,
+    });
     /** @type {ReturnType<typeof setUpAttaching>} */
     let attaching;
     /** @type {ReturnType<typeof setUpFiles>} */

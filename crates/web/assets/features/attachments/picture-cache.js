@@ -52,7 +52,7 @@ export class PictureCache {
 
   /** Once the chats have been fetched again, drops the doubted pictures whose messages they do not have. @param {Logs} logs */
   settle(logs) {
-    if (!this.#doubted.length || logs.unchecked.size || logs.list().some((log) => log.asked)) return;
+    if (!this.#doubted.length || logs.list().some((log) => log.asked || (log.hasLines && log.isInDoubt))) return;
     this.drop(this.#doubted.filter((id) => !logs.list().some((log) => log.find(id))));
     this.#doubted = [];
   }

@@ -41,7 +41,7 @@ function buildPath({ chat, text, target, isBroadcast }, name) {
   return `/${to}?file=${encodeURIComponent(name)}${caption}${reply}`;
 }
 
-/** @typedef {{ outbox: Outbox, keep: Keep, transfer: Transfer, split: Messages['split'], onChanged(): void }} UploadNeeds */
+/** @typedef {{ outbox: Outbox, keep: Keep, transfer: Transfer, split: Messages['split'], makeRoom(): Promise<unknown>, onChanged(): void }} UploadNeeds */
 
 export class Uploads {
   #needs;
@@ -102,7 +102,7 @@ export class Uploads {
       const { key, file, name, form, prepared } = attachment;
       const own = { prepared: form ? Promise.resolve({ forms: [form] }) : prepared, isStored: false };
       this.#own.set(key, own);
-      storeFile(key, form?.body ?? file).then((isStored) => {
+      this.#store(key, form?.body ?? file).then((isStored) => {
         own.isStored = isStored;
         this.#storedCount++;
         // The action or the login may have ended meanwhile.
@@ -118,6 +118,13 @@ export class Uploads {
       };
     });
     return this.#needs.outbox.add(...actions);
+  }
+
+  /** The stored copy of the chats can be fetched again, so it gives way to a file. @param {string} key @param {Blob} body */
+  async #store(key, body) {
+    if (await storeFile(key, body)) return true;
+    await this.#needs.makeRoom();
+    return storeFile(key, body);
   }
 
   /** Deletes the bytes that no action needs any more. */

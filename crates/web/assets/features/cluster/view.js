@@ -67,7 +67,8 @@ function drawRow(row, replica, { best, all, used }) {
 
 /**
  * `usedId` returns the replica to which the chat is connected, or 0.
- * @param {Needs} needs @param {Link} link @param {{ history: import('./report.js').LeaderHistory, usedId(): number, knownSetup?: import('../admin/host-setup.js').HostSetup }} watch
+ * @param {Needs} needs @param {Link} link
+ * @param {{ history: import('./report.js').LeaderHistory, usedId(): number, knownSetup?: import('../admin/host-setup.js').HostSetup }} watch
  */
 export function openClusterView(needs, link, { history, usedId, knownSetup }) {
   const summary = el('p', { role: 'status' });

@@ -17,7 +17,10 @@ import { query } from '../../store/requests.js';
 
 const NOT_LISTED = 'IRC clients that log in with your password are not listed. If a lost device has your password, change it.';
 
-/** An app for pages needs no login, so it outlasts the sign-out. @param {Needs} needs @param {string} password @param {() => unknown} reload */
+/**
+ * An app for pages needs no login, so it outlasts the sign-out.
+ * @param {Needs} needs @param {string} password @param {() => unknown} reload
+ */
 async function askAboutPhones(needs, password, reload) {
   const dialog = await needs.phones.askAboutLostDevice(bindPassword(needs, password), {
     onDone: () => needs.showNotice('Your phones are confirmed.'),

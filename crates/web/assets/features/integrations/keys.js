@@ -27,7 +27,10 @@ const REFUSALS = {
   UNKNOWN: 'The servers did not confirm it. Try again.',
 };
 
-/** Fetches the keys of a room, the oldest first. @param {Session} session @param {string} room @returns {Promise<{ keys: Integration[], problem: string }>} */
+/**
+ * Fetches the keys of a room, the oldest first.
+ * @param {Session} session @param {string} room @returns {Promise<{ keys: Integration[], problem: string }>}
+ */
 export async function listKeys(session, room) {
   const { data, problem } = await submit(session, ['integration', room, 'readings'], REFUSALS);
   const parseTime = (/** @type {string} */ field) => (field === '-' ? 0 : Date.parse(field));
@@ -50,7 +53,8 @@ export async function revokeKey(session, room, id) {
 
 /**
  * Creates a key on a connection of its own, which logs in with the password. The result has the `key` if that has worked.
- * @param {Needs} needs @param {string} password @param {string} room @param {Purpose} purpose @param {string} name is empty if what was typed is no name
+ * @param {Needs} needs @param {string} password @param {string} room @param {Purpose} purpose
+ * @param {string} name is empty if what was typed is no name
  * @returns {Promise<{ id?: string, key?: string, problem: string }>}
  */
 export async function createKey(needs, password, room, purpose, name) {
@@ -73,7 +77,10 @@ export async function createKey(needs, password, room, purpose, name) {
   return { id, key, problem: explain(reply, REFUSALS) };
 }
 
-/** Revokes the keys that attempts without a reply have created. @param {Needs} needs @param {string} room @param {string} name @param {string[]} keptIds */
+/**
+ * Revokes the keys that attempts without a reply have created.
+ * @param {Needs} needs @param {string} room @param {string} name @param {string[]} keptIds
+ */
 async function revokeLostKeys(needs, room, name, keptIds) {
   for (const key of (await listKeys(needs.session, room)).keys) {
     if (key.creator === needs.me && key.name === name && !key.used && !keptIds.includes(key.id))

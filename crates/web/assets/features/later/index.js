@@ -12,7 +12,7 @@ import { defineIcons } from '../../widgets/icons.js';
 
 /** @import { Given } from '../feature.js' */
 
-const NEEDS = /** @type {const} */ (['chats', 'go', 'groups', 'logs', 'me', 'outbox', 'people', 'session', 'showNotice']);
+const NEEDS = /** @type {const} */ (['chats', 'copy', 'go', 'groups', 'logs', 'me', 'outbox', 'people', 'session', 'showNotice']);
 const USES = { activity: activityView };
 /** @typedef {Given<typeof NEEDS, typeof USES> & { saved: SavedMessages }} Needs */
 
@@ -22,6 +22,7 @@ export const later = defineFeature({
   /** @param {Needs} needs */
   create(needs) {
     const saved = (needs.saved = new SavedMessages(needs));
+    needs.copy.addSection('later', { describe: () => saved.describe(), restore: (items) => saved.restore(items) });
     needs.activity.addFilter(createSavedFilter(needs));
     return {
       provides: { saved },

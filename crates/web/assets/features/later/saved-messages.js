@@ -1,6 +1,6 @@
 // @ts-check
 // The messages that the person has saved for later. The cluster keeps their ids and sends the reminders; texts are fetched when they are
-// shown, and never stored. Pure.
+// shown, and the stored copy has only the ids. Pure.
 
 import { countDown } from '../../connection/durations.js';
 import { message } from '../../connection/wire.js';
@@ -101,7 +101,13 @@ export class SavedMessages {
   /** Returns an item's message. The next tick fetches one that is not known. @param {SavedItem} item */
   getLine({ id, chat }) {
     if (!this.#lines.has(id)) this.#wanted.set(id, chat);
-    return this.#lines.get(id) ?? this.needs.logs.get(chat)?.find(id);
+    return (
+      this.#lines.get(id) ??
+      this.needs.logs
+        .list(chat)
+        .map((log) => log.find(id))
+        .find(Boolean)
+    );
   }
 
   /** @param {number} id @param {string} chat */
@@ -113,6 +119,17 @@ export class SavedMessages {
       if (!line) this.#forget((item) => item.id === id);
       else if (this.#lines.has(id)) this.#lines.set(id, line);
     });
+  }
+
+  describe() {
+    return this.isKnown ? [...this.#stored.values()] : undefined;
+  }
+
+  /** @param {SavedItem[]} items those of the stored copy */
+  restore(items) {
+    if (this.isKnown) return;
+    this.#stored = new Map(items.map((item) => [item.id, item]));
+    this.#update();
   }
 
   /** Events may have been missed. */

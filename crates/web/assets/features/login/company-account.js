@@ -13,14 +13,18 @@ import { goToProvider, providerName } from './provider.js';
 
 /** @typedef {import('./company-flow.js').Purpose} Purpose */
 
-/** Shows why this company account cannot be used, and offers another. @param {{ site: Site, keep: Keep }} needs @param {Purpose} purpose @param {string} why */
+/**
+ * Shows why this company account cannot be used, and offers another.
+ * @param {{ site: Site, keep: Keep }} needs @param {Purpose} purpose @param {string} why
+ */
 export function offerAnotherAccount(needs, purpose, why) {
   showRequestForm('This sign-in cannot be used', 'Use another account', [el('p', {}, why)], () => goToProvider(needs, purpose, true));
 }
 
 /**
  * Asks who is there, after the provider has not done so.
- * @param {{ site: Site, keep: Keep }} needs @param {string} name is the account to which the provider's session leads @param {() => void} signIn
+ * @param {{ site: Site, keep: Keep }} needs @param {string} name is the account to which the provider's session leads
+ * @param {() => void} signIn
  */
 export function askWhoIsThere(needs, name, signIn) {
   const provider = providerName(needs.site);

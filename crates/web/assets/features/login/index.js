@@ -13,6 +13,7 @@ import { setUpSignIn } from './sign-in.js';
 import { setUpAway } from './sign-out-elsewhere.js';
 import { followStoredLogin } from './tabs.js';
 import { hasChanged } from '../../store/inputs.js';
+import { deleteEndedCopy } from './ended-copy.js';
 
 /** @import { Session } from '../../connection/session.js' */
 /** @import { Site } from '../../connection/site.js' */
@@ -84,6 +85,7 @@ export function setUpLogin(page) {
     },
     /** Shows why the login has ended. After *Sign out*, there is no reason, and nothing stays in the form. @param {string} why */
     showEnd(why) {
+      deleteEndedCopy(keep);
       $('why').textContent = why;
       $('name').value = why && ($('name').value || keep.get('name', ''));
       $('password').value = why && $('password').value;

@@ -76,7 +76,10 @@ export function setUpLinkPage(needs, callback) {
     hide();
   }
 
-  /** Joins the rooms of an invitation, and opens the first. @param {Redemption} redemption @param {Pick<Store, 'chats' | 'session'>} store */
+  /**
+   * Joins the rooms of an invitation, and opens the first.
+   * @param {Redemption} redemption @param {Pick<Store, 'chats' | 'session'>} store
+   */
   async function accept(redemption, store) {
     const rooms = redemption.link?.rooms ?? [];
     const problem = await redemption.accept(store);

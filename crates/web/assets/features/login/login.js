@@ -6,10 +6,11 @@ import { addEndings, clear, ended, endings, isTicket } from './ending.js';
 import { labelFor } from '../../store/devices.js';
 
 import { explainRefusal } from '../../store/rooms.js';
-import { LOSS, SIGNED_OUT, SIGNED_OUT_SUSPENDED, SUSPENDED, deleteChats, deleteUnsent, endLoss, markPasswordChange, recordLoss } from './lost-login.js';
+import { LOSS, SIGNED_OUT, SIGNED_OUT_SUSPENDED, SUSPENDED, deleteChats, deleteCopy, deleteUnsent, endLoss, markPasswordChange, recordLoss } from './lost-login.js';
 import { sha256 } from './sha256.js';
 import { sentence } from '../../connection/wire.js';
 import { storePass } from './pass.js';
+import { isCopyExpired } from '../../store/copy/lifetime.js';
 
 /** @import { Flight, Session } from '../../connection/session.js' */
 /** @import { Site } from '../../connection/site.js' */
@@ -84,6 +85,7 @@ export class Login {
     const { host } = this;
     const login = this.account;
     if (!login || this.me || !isTicket(login.secret) || host.keep.get('name') !== login.name) return;
+    if (isCopyExpired(host.keep)) deleteCopy(host.keep);
     login.isKnown = true;
     this.speakFor(login.name);
     }
@@ -147,15 +149,24 @@ export class Login {
 
   /** The cluster was restored, and uses ids again. All that is known of its chats goes, and the login begins anew. */
   startOver() {
-    const { host, account } = this;
-    const { keep } = host;
+    const { keep } = this.host;
     const { greetedCluster } = this.session;
-    const ticket = keep.get('ticket');
     // Another tab may have done this already.
-    if (keep.get('cluster') !== greetedCluster) deleteChats(keep);
-    keep.set('ticket', ticket);
+    if (keep.get('cluster') !== greetedCluster) deleteCopy(keep);
     keep.set('cluster', greetedCluster);
-    this.out('The server was restored from a backup.');
+    this.beginAnew('The server was restored from a backup.');
+  }
+
+  /** No replica has answered for so long that the device may be lost. Only what the person has written stays. */
+  expire() {
+    deleteCopy(this.host.keep);
+    this.beginAnew('No server has answered for a long time.');
+  }
+
+  /** Drops all that is known, and keeps the login. @param {string} why */
+  beginAnew(why) {
+    const { account } = this;
+    this.out(why);
     this.account = account && { ...account, isNew: false };
     this.speakFor(`${account?.name}`);
   }

@@ -35,6 +35,13 @@ export function deleteChats(storage) {
   for (const name of storage.names()) if (!kept.includes(name) && !UNSENT.test(name)) storage.set(name);
 }
 
+/** Deletes all that came from the chats, but not the login. @param {Keep} keep */
+export function deleteCopy(keep) {
+  const ticket = keep.get('ticket');
+  deleteChats(keep);
+  keep.set('ticket', ticket);
+}
+
 /** @param {Keep} storage */
 export function deleteUnsent(storage) {
   for (const name of storage.names()) if (UNSENT.test(name)) storage.set(name);

@@ -32,7 +32,10 @@ function updateAttempts(change) {
 /** @param {Site} site */
 export const providerName = (site) => site.provider || 'your company';
 
-/** Goes to the provider, or resolves with the reason why not. @param {{ site: Site, keep: Keep }} needs @param {import('./company-flow.js').Purpose} purpose */
+/**
+ * Goes to the provider, or resolves with the reason why not.
+ * @param {{ site: Site, keep: Keep }} needs @param {import('./company-flow.js').Purpose} purpose
+ */
 export async function goToProvider({ site, keep }, purpose, wantsAnother = false) {
   const uri = `${location.origin}/`;
   const { fields, problem } = await askCompany(async () => {

@@ -88,7 +88,10 @@ export class Redemption {
     return { problem: UNSURE };
   }
 
-  /** Joins the rooms of an invitation with the account that is signed in. Resolves with the reason if that has failed. @param {Pick<Store, 'chats' | 'session'>} store */
+  /**
+   * Joins the rooms of an invitation with the account that is signed in. Resolves with the reason if that has failed.
+   * @param {Pick<Store, 'chats' | 'session'>} store
+   */
   async accept({ chats, session }) {
     const { code, problem } = await submit(session, ['link', this.token, 'accept']);
     if (code === 'FORBIDDEN') await this.describe();

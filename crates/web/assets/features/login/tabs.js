@@ -3,8 +3,10 @@
 
 import { addressOf } from '../../connection/wire.js';
 import { leaveDrafts } from '../../store/drafts.js';
-import { saved } from '../../store/recent-messages.js';
 import { readLoss } from './lost-login.js';
+import { deleteEndedCopy } from './ended-copy.js';
+import { LAST_CHAT } from '../../store/copy/copy.js';
+import { readOldLogs } from '../../store/copy/previous-release.js';
 
 /** @import { Needs } from './index.js' */
 
@@ -26,6 +28,7 @@ export function followStoredLogin(needs) {
     const of = tab.get('of');
     if (!newValue && [null, 'plainsong.name'].includes(key) && of) needs.login.leave();
     followLoss();
+    if (!newValue && [null, 'plainsong.copy'].includes(key)) deleteEndedCopy(keep);
     // This login has ended, and another tab has set the new password or signed in again.
     if (newValue && key === 'plainsong.ticket' && !needs.login.account && of && of === keep.get('name')) resume();
     changed();
@@ -46,9 +49,10 @@ export function followStoredLogin(needs) {
   // A tab that starts without the login follows the next sign-in, as the tabs do that have lost it.
   if (readLoss(keep) && !tab.get('of')) tab.set('of', keep.get('name'));
   if (history.state && (history.state.of !== keep.get('name') || readLoss(keep))) history.replaceState(null, '', location.pathname);
+  deleteEndedCopy(keep);
   resume();
   // The stored copy is shown while the login is on its way. An address that names no chat leads to the one that was open last.
   needs.login.readStored();
-  const last = Object.keys(saved(keep)).at(-1);
+  const last = keep.get(LAST_CHAT) ?? readOldLogs(keep).at(-1)?.chat;
   if (needs.login.me && last && !location.href.includes('#') && !tab.get('open')) history.replaceState(null, '', addressOf(last));
 }

@@ -28,7 +28,10 @@ export function offerTeams(needs, begun, show) {
   });
 }
 
-/** Lists first the people on call, then rooms. @param {Needs} needs @param {string} begun @param {string[][]} callable @returns {Choice[]} */
+/**
+ * Lists first the people on call, then rooms.
+ * @param {Needs} needs @param {string} begun @param {string[][]} callable @returns {Choice[]}
+ */
 function findTeams(needs, begun, callable) {
   const { chats, directory, groups } = needs;
   const { schedule } = needs.oncall;
@@ -89,7 +92,10 @@ function countReach(needs, text) {
   });
 }
 
-/** Returns whether to send a text: it reaches few people through rooms, or the writer has agreed. @param {Needs} needs @param {string} text */
+/**
+ * Returns whether to send a text: it reaches few people through rooms, or the writer has agreed.
+ * @param {Needs} needs @param {string} text
+ */
 export async function confirmReach(needs, text) {
   const { rooms, people, isEstimate } = await countReach(needs, text);
   if (people <= UNASKED_MAX) return true;

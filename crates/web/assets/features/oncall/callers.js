@@ -26,7 +26,10 @@ export async function changeCallers(needs, room, takesCallers) {
   return problem;
 }
 
-/** The section of a room's settings. @param {Needs} needs @param {string} room @param {{ takesCallers: boolean, isOwner: boolean }} state */
+/**
+ * The section of a room's settings.
+ * @param {Needs} needs @param {string} room @param {{ takesCallers: boolean, isOwner: boolean }} state
+ */
 export function makeCallersSetting(needs, room, { takesCallers, isOwner }) {
   const label = takesCallers ? 'Turn off' : 'Allow';
   async function change() {

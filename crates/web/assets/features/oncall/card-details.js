@@ -2,6 +2,7 @@
 // The links of a card, and what it shows when it is unfolded. All of it is the sender's text.
 
 import { BREAK, unturned } from '../../connection/wire.js';
+import { hasChanged } from '../../store/inputs.js';
 import { shape } from '../../store/text/text.js';
 import { el, folded, made, said, sync } from '../../widgets/dom.js';
 import { icon } from '../../widgets/icons.js';
@@ -70,7 +71,6 @@ function makeAlerts({ alerts, firing, traits }, text) {
 
 /** @param {HTMLElement} parent @param {Incident} incident @param {string} text the whole message, or an empty text */
 export function drawAlerts(parent, { card, text: beginning }, text) {
-  sync(parent, [{ key: JSON.stringify([card?.alerts, card?.firing, text]) }], () =>
-    card ? makeAlerts(card, text) : makeMessage(text || beginning),
-  );
+  if (hasChanged(parent, [card?.alerts, card?.firing, text]))
+    parent.replaceChildren(card ? makeAlerts(card, text) : makeMessage(text || beginning));
 }

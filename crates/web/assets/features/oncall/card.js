@@ -64,6 +64,7 @@ export function makeCard(
   const description = said('p', 'card-description', '');
   const age = el('span', { className: 'card-fact' });
   const address = el('span', { className: 'card-fact' }, `Incident ${id} in ${inside(room)}`);
+  const staleness = el('span', { className: 'card-age' });
   const pages = el('ol', { className: 'incident-pages', ariaLabel: 'Pages' });
   const snooze = el('p', { className: 'card-snooze' });
   const answers = makeActionButtons(act, ['acknowledge', 'resolve']);
@@ -87,7 +88,7 @@ export function makeCard(
     { className: 'incident-card', tabIndex: -1 },
     el('p', { className: 'card-title' }, badges.severity, ' ', title),
     description,
-    el('p', { className: 'card-facts' }, badges.state, ' ', age, ' ', address),
+    el('p', { className: 'card-facts' }, badges.state, ' ', age, ' ', address, ' ', staleness),
     snooze,
     pages,
     el('div', { className: 'card-actions' }, ...answers, links, fold),
@@ -152,11 +153,14 @@ export function makeCard(
       hasQuorum,
       Math.floor(now / 60_000),
     ];
-    if (!hasChanged(element, [incident, context, isLocked, isUnfolded, showsPages])) return;
+    // A moment without a connection does not make a card old.
+    const asOf = incident.asOf ?? (needs.isOffline() || !hasQuorum ? needs.savedOnCall.currentAt : 0);
+    if (!hasChanged(element, [incident, context, asOf, isLocked, isUnfolded, showsPages])) return;
     Object.assign(element.dataset, { state, rank: severity?.rank ?? 0 });
     put(title, titleOf(incident));
     put(description, isUnfolded || state === 'resolved' ? '' : describeFirstAlert(incident));
     badges.draw(false);
+    put(staleness, asOf ? `Checked ${formatAge(asOf, now)}` : '');
     const triggeredAt = card?.triggeredAt ?? incident.steps[0]?.time;
     put(age, triggeredAt ? formatAge(triggeredAt, now) : '');
     const labels =

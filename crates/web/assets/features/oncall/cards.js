@@ -20,6 +20,10 @@ export class Cards {
   #shown = new Set();
   /** The incidents whose steps are on the screen. @type {Set<Incident>} */
   #unfolded = new Set();
+  /** The incidents whose card may have changed, and so is not stored. @type {WeakSet<Incident>} */
+  #doubted = new WeakSet();
+  /** The incidents of which the cluster has no card. @type {WeakSet<Incident>} */
+  #cardless = new WeakSet();
   #isFetching = false;
   #idsMax = IDS_MAX;
   #incidents;
@@ -33,13 +37,37 @@ export class Cards {
 
   /** A card is being drawn. @param {Incident} incident */
   want(incident, needsSteps = false) {
-    if (needsSteps && !incident.hasAllSteps) this.#unfolded.add(incident);
+    // One that was resolved while this device was away does not say by whom.
+    if (!incident.hasAllSteps && (needsSteps || (incident.state === 'resolved' && !incident.name))) this.#unfolded.add(incident);
     if (!this.#fresh.has(incident)) this.#shown.add(incident);
   }
 
   /** @param {Incident} [incident] */
   invalidate(incident) {
-    if (incident) this.#fresh.delete(incident);
+    if (!incident) return;
+    this.#fresh.delete(incident);
+    this.doubt(incident);
+  }
+
+  /** @param {Incident} incident */
+  doubt(incident) {
+    this.#doubted.add(incident);
+    this.#incidents.needs.copy.touch(incident.room);
+  }
+
+  /** @param {Incident} incident */
+  isInDoubt(incident) {
+    return this.#doubted.has(incident);
+  }
+
+  /** Whether the stored copy needs the card of an incident. @param {Incident} incident */
+  isLacking(incident) {
+    return this.#doubted.has(incident) || (!incident.card && !this.#cardless.has(incident));
+  }
+
+  /** @param {Incident[]} incidents */
+  fetchAhead(incidents) {
+    this.#ask(incidents.slice(0, this.#idsMax));
   }
 
   invalidateAll() {
@@ -88,14 +116,18 @@ export class Cards {
     if (this.#isFetching || !incidents.needs.session.isLoggedIn || !incidents.isFresh) return;
     const wanted = new Set([...this.#shown, ...incidents.open]);
     const asked = [...wanted].filter((incident) => !this.#fresh.has(incident)).slice(0, this.#idsMax);
+    this.isLoaded ||= !asked.length;
+    if (asked.length) this.#ask(asked);
+  }
+
+  /** @param {Incident[]} asked */
+  #ask(asked) {
     for (const incident of asked) {
       this.#fresh.add(incident);
       this.#shown.delete(incident);
     }
-    this.#isFetching = asked.length > 0;
-    this.isLoaded ||= !this.#isFetching;
-    if (this.#isFetching)
-      incidents.needs.session.ask(['incidents', asked.map(({ id }) => id).join(), 'cards'], (reply) => this.#take(asked, reply));
+    this.#isFetching = true;
+    this.#incidents.needs.session.ask(['incidents', asked.map(({ id }) => id).join(), 'cards'], (reply) => this.#take(asked, reply));
   }
 
   /** @param {Incident[]} asked @param {Reply} reply */
@@ -105,7 +137,15 @@ export class Cards {
       this.#idsMax = Math.floor(asked.length / 2);
       this.invalidateAll();
     }
-    for (const incident of asked) if (incident.text) Object.assign(incident, cards.get(incident.id) ?? { card: undefined });
+    for (const incident of asked) {
+      if (incident.text) Object.assign(incident, cards.get(incident.id) ?? { card: undefined });
+      // One that has been invalidated meanwhile is asked for again.
+      if (!this.#fresh.has(incident)) continue;
+      delete incident.asOf;
+      this.#doubted.delete(incident);
+      if (!incident.card) this.#cardless.add(incident);
+      this.#incidents.needs.copy.touch(incident.room);
+    }
     this.#isFetching = false;
 
     this.fetch();

@@ -68,7 +68,10 @@ export const splitWords = (typed) => typed.split(/[\s,]+/).filter(Boolean);
 /** @param {number} count */
 const countIncidents = (count) => `${count} incident${count === 1 ? '' : 's'}`;
 
-/** Acts on incidents as they were when the person began to type. @param {Needs} needs @param {string} op @param {number[]} ids @param {(string | undefined)[]} more */
+/**
+ * Acts on incidents as they were when the person began to type.
+ * @param {Needs} needs @param {string} op @param {number[]} ids @param {(string | undefined)[]} more
+ */
 async function actAsSeen({ incidents }, op, ids, more) {
   const outcome = await incidents.act(op, ids, Date.now(), more, incidents.gravities(ids, true));
   // The notice names them, so the command can be repeated.
@@ -91,7 +94,10 @@ async function actOnIds(needs, op, words, ...more) {
   return '';
 }
 
-/** Acts on those incidents of a room that the person has seen. @param {Needs} needs @param {string} op @param {string} room @param {string} [duration] */
+/**
+ * Acts on those incidents of a room that the person has seen.
+ * @param {Needs} needs @param {string} op @param {string} room @param {string} [duration]
+ */
 async function actOnSeen(needs, op, room, duration) {
   if (!room.startsWith('#')) return actOnIds(needs, op, []);
   const matching = needs.incidents.open.filter(
@@ -110,7 +116,10 @@ async function actOnSeen(needs, op, room, duration) {
   return problem;
 }
 
-/** Acts on what the words name: ids, or `[#room] all`. Only `/ack` can do without `all`. @param {Needs} needs @param {string} op @param {string[]} words @param {string} [duration] */
+/**
+ * Acts on what the words name: ids, or `[#room] all`. Only `/ack` can do without `all`.
+ * @param {Needs} needs @param {string} op @param {string[]} words @param {string} [duration]
+ */
 async function actOnNamed(needs, op, words, duration) {
   const { room, rest, problem } = splitRoom(needs, words.join(' '));
   // A room can have a number as its name.
@@ -157,7 +166,10 @@ export function splitRoom(needs, typed) {
   return { room, rest, problem };
 }
 
-/** Makes a command for the room that it names, or else the open one. @param {(needs: Needs, room: string, typed: string) => Promise<string>} run @returns {Command<Needs>} */
+/**
+ * Makes a command for the room that it names, or else the open one.
+ * @param {(needs: Needs, room: string, typed: string) => Promise<string>} run @returns {Command<Needs>}
+ */
 export const inRoom = (run) => async (needs, typed) => {
   const { room, rest, problem } = splitRoom(needs, typed);
   if (!problem && !room && !needs.chats.open.startsWith('#')) return 'Type this in a room, or name one after the command, such as #ops.';

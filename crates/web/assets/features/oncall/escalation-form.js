@@ -30,7 +30,10 @@ async function addMembers(needs, room, names) {
   return problem;
 }
 
-/** Warns of the targets that are skipped, with a button that adds those who are no members. @param {Needs} needs @param {string} room @param {Skipped[]} skipped */
+/**
+ * Warns of the targets that are skipped, with a button that adds those who are no members.
+ * @param {Needs} needs @param {string} room @param {Skipped[]} skipped
+ */
 export function makeSkippedWarning(needs, room, skipped) {
   const outside = listNonMembers(skipped);
   async function add() {

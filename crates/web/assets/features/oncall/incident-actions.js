@@ -82,7 +82,10 @@ async function askForPerson(needs, { room }) {
   return ask('Hand over this incident', 'Hand over', [note, labelControl('Hand to', person), warning], () => [person.value]);
 }
 
-/** Resolves with the op of an action and the fields after its ids, or with nothing. @param {Needs} needs @param {string} action @param {Incident[]} incidents */
+/**
+ * Resolves with the op of an action and the fields after its ids, or with nothing.
+ * @param {Needs} needs @param {string} action @param {Incident[]} incidents
+ */
 async function prepare(needs, action, incidents) {
   if (action === 'snooze') return askForSnooze(incidents).then((more) => more && ['acknowledge', ...more]);
   if (action === 'handover') return askForPerson(needs, incidents[0]).then((more) => more && ['escalate', ...more]);

@@ -20,7 +20,10 @@ import { hasChanged } from '../../store/inputs.js';
 /** @type {Texts} */
 const ORDERS = { state: 'Most urgent first', severity: 'By severity', newest: 'Newest first', oldest: 'Oldest first' };
 
-/** `links` are further buttons of an unfolded row. @param {Needs} needs @param {Record<string, (incident: Incident) => void>} links @returns {OnCallTab} */
+/**
+ * `links` are further buttons of an unfolded row.
+ * @param {Needs} needs @param {Record<string, (incident: Incident) => void>} links @returns {OnCallTab}
+ */
 export function makeIncidentList(needs, links) {
   const { incidents } = needs;
   const selection = new IncidentSelection(incidents);

@@ -16,6 +16,7 @@ import { isHeld } from './shifts.js';
 /** @import { Needs } from './index.js' */
 /** @import { Incident, Step } from './types.js' */
 /** @import { Action, ActionReply, Seen } from '../../store/action-types.js' */
+/** @import { Log } from '../../store/log.js' */
 
 const EVENTS = ['triggered', 'paged', 'page_result', 'acknowledged', 'escalated', 'resolved', 'expired'];
 /** The replies to these requests contain past events, in the same form as live ones. */
@@ -24,7 +25,7 @@ const REPLAYING = ['history', 'find', 'thread', 'toplevel'];
 const LISTED_MAX = 1000;
 /** The client keeps the first step of an incident and this many of its newest. A page and its result are two. */
 const STEPS_MAX = 40;
-/** This many resolved incidents are remembered, so that their messages can show it. */
+/** Beyond this many resolved incidents, those are forgotten whose messages no log has. */
 const RESOLVED_MAX = 2000;
 /** One request names at most this many incidents. */
 const IDS_MAX = 100;
@@ -40,6 +41,7 @@ export class Incidents {
   unresolved = new Map();
   /** @type {Map<number, Incident>} */
   resolved = new Map();
+  #resolvedMax = RESOLVED_MAX;
   isListed = false;
   /** Whether this connection has listed the incidents. */
   isFresh = false;
@@ -74,6 +76,39 @@ export class Incidents {
   /** The known incidents of a room, resolved or not. @param {string} name */
   inRoom(name) {
     return [...this.unresolved.values(), ...this.resolved.values()].filter(({ room }) => room === name);
+  }
+
+  /** The incidents among these messages. @param {{ id: number }[]} lines */
+  among(lines) {
+    return lines.flatMap(({ id }) => this.get(id) ?? []);
+  }
+
+  /**
+   * Takes an incident of the stored copy. If the list lacks it, it has been resolved since.
+   * @param {Pick<Incident, 'id' | 'room' | 'state' | 'name' | 'text'>} stored
+   */
+  restore(stored) {
+    const incident = Object.assign(this.meet(stored.id, stored.room), stored);
+    if (stored.state !== 'resolved' && !this.isListed) return;
+    incident.hasAllSteps = stored.state === 'resolved';
+    if (stored.state !== 'resolved') Object.assign(incident, { state: 'resolved', name: '' });
+    this.unresolved.delete(stored.id);
+    this.resolved.set(stored.id, incident);
+  }
+
+  /** A message or a reply may have been edited or erased without an event, and a card shows their words. @param {Log} log */
+  onLogFetched(log) {
+    for (const incident of this.among(log.lines)) {
+      incident.text = `${log.find(incident.id)?.text}`;
+      if (incident.card) this.cards.doubt(incident);
+    }
+  }
+
+  #forgetResolved() {
+    if (this.resolved.size <= this.#resolvedMax) return;
+    const needed = new Set(this.needs.logs.list().flatMap(({ lines }) => lines.map(({ id }) => id)));
+    for (const id of this.resolved.keys()) if (this.resolved.size > RESOLVED_MAX && !needed.has(id)) this.resolved.delete(id);
+    this.#resolvedMax = this.resolved.size + RESOLVED_MAX / 10;
   }
 
   /** Whether the incidents are known to be those of the cluster. */
@@ -125,6 +160,7 @@ export class Incidents {
   }
 
   tick() {
+    this.#forgetResolved();
     if (!this.stale.size || this.overtaken || !this.needs.session.isLoggedIn) return;
     const [room] = this.stale.has(ALL_ROOMS) ? [ALL_ROOMS] : this.stale;
     if (room) this.stale.delete(room);
@@ -203,7 +239,7 @@ export class Incidents {
     const [from, to] = state === 'resolved' ? [this.unresolved, this.resolved] : [this.resolved, this.unresolved];
     from.delete(incident.id);
     to.set(incident.id, incident);
-    if (this.resolved.size > RESOLVED_MAX) this.resolved.delete(Number(this.resolved.keys().next().value));
+    this.needs.copy.touch(incident.room);
   }
 
   /** Takes an event if it is about an incident, and returns whether it was. @param {string[]} event */
@@ -286,6 +322,7 @@ export class Incidents {
       [...before, ...steps.slice(0, at)].some(({ time, what, name }) => time === step.time && what === step.what && name === step.name);
     const [first, ...later] = [...before, ...steps.filter((step, at) => !isKnown(step, at))].sort((a, b) => a.time - b.time);
     incident.steps = [first, ...later.slice(-STEPS_MAX)];
+    this.needs.copy.touch(incident.room);
     const lastPage = incident.steps.findLast(({ what, result }) => result || what === 'paged');
     if (lastPage && !before.includes(lastPage)) incident.result = lastPage.result;
     const newest = [first, ...later].findLast(({ result }) => !result);

@@ -28,6 +28,7 @@ import { setUpOnCall } from './interface.js';
 import { editRotation } from './rotation-form.js';
 import { SavedOnCall } from './saved-copy.js';
 import { Schedule } from './schedule.js';
+import { storeCards } from './stored-cards.js';
 
 /** @import { Command, Given } from '../feature.js' */
 /** @import { Incident, OnCallOptions, OnCallTab, Timing } from './types.js' */
@@ -35,6 +36,7 @@ import { Schedule } from './schedule.js';
 const NEEDS = /** @type {const} */ ([
   'changed',
   'chats',
+  'copy',
   'directory',
   'go',
   'groups',
@@ -54,6 +56,7 @@ const NEEDS = /** @type {const} */ ([
   'signal',
   'threads',
   'traits',
+  'upkeep',
   'visit',
 ]);
 const USES = { integrations, notifications, phones };
@@ -63,7 +66,10 @@ const USES = { integrations, notifications, phones };
  *   showView(tab: string, options?: OnCallOptions): void, showRoom(room: string, names?: string[], timing?: Timing): unknown,
  * }} Needs
  */
-/** A further tab of the view, and a further button of each incident in its list. @typedef {{ name: string, makeTab(): OnCallTab, links: Record<string, (incident: Incident) => void> }} Extension */
+/**
+ * A further tab of the view, and a further button of each incident in its list.
+ * @typedef {{ name: string, makeTab(): OnCallTab, links: Record<string, (incident: Incident) => void> }} Extension
+ */
 
 /** @type {Record<string, [Command<Needs>, string]>} */
 export const COMMANDS = {
@@ -97,6 +103,7 @@ export const oncall = defineFeature({
     /** @type {Extension[]} */
     const extensions = [];
     savedOnCall.restore();
+    storeCards(needs);
     needs.phones.watch(() => schedule.refresh());
 
     return {
@@ -130,6 +137,7 @@ export const oncall = defineFeature({
         schedule.refresh();
       },
       onAmended: (ids, text) => incidents.amend(ids, text),
+      onLogFetched: (log) => incidents.onLogFetched(log),
       onChatGone: (name) => incidents.drop(name),
       onChatsListed({ hasNewRoom }) {
         if (!hasNewRoom) return;

@@ -42,7 +42,10 @@ export async function addOverride(needs, room) {
   });
 }
 
-/** Gives a shift to another person, and perhaps takes one of theirs in return. Resolves with its dialog. @param {Needs} needs @param {string} room @param {Shift} shift @param {Shift} [proposed] */
+/**
+ * Gives a shift to another person, and perhaps takes one of theirs in return. Resolves with its dialog.
+ * @param {Needs} needs @param {string} room @param {Shift} shift @param {Shift} [proposed]
+ */
 export async function coverShift(needs, room, shift, proposed) {
   const schedule = needs.schedule.rooms.get(room);
   if (!schedule || shift.until === Infinity) return void addOverride(needs, room);

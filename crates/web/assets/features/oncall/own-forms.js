@@ -46,7 +46,10 @@ export function describeCovers(needs, covers, absent) {
   ];
 }
 
-/** Warns if a cover gives somebody two shifts in a row, and offers a swap. @param {Needs} needs @param {Shift & { room: string }} cover @param {string} absent @param {() => void} swapped */
+/**
+ * Warns if a cover gives somebody two shifts in a row, and offers a swap.
+ * @param {Needs} needs @param {Shift & { room: string }} cover @param {string} absent @param {() => void} swapped
+ */
 function warnOfDoubleShift(needs, cover, absent, swapped) {
   const double = cover.name !== absent && findDoubleShift(needs.schedule.rooms.get(cover.room)?.shifts ?? [], cover);
   if (!double) return [];

@@ -14,7 +14,10 @@ import { query } from '../../store/requests.js';
 /** A page waits this long to learn who is on call. Then the last known schedule decides. */
 const ANSWER_WITHIN = 2000;
 
-/** Resolves with nothing if no replica answers in time. @param {Session} session @param {string} room @returns {Promise<Reply | undefined>} */
+/**
+ * Resolves with nothing if no replica answers in time.
+ * @param {Session} session @param {string} room @returns {Promise<Reply | undefined>}
+ */
 async function askOnCall(session, room) {
   if (!session.isLoggedIn || !session.hasQuorum) return undefined;
   return Promise.race([query(session, ['oncall', room]), new Promise((resolve) => setTimeout(resolve, ANSWER_WITHIN))]);
@@ -44,7 +47,10 @@ export function knownOnCall(needs, room) {
   return schedule && currentDuty(schedule, Date.now()).name;
 }
 
-/** Resolves with the room to page, or with an empty text after *Cancel*. @param {Needs} needs @param {string} room @returns {Promise<string>} */
+/**
+ * Resolves with the room to page, or with an empty text after *Cancel*.
+ * @param {Needs} needs @param {string} room @returns {Promise<string>}
+ */
 export async function chooseRoomToPage(needs, room) {
   if ((await findOnCall(needs, room)) !== '') return room;
   const others = needs.schedule.candidates.filter((other) => other !== room).sort();

@@ -32,7 +32,10 @@ export async function fetchCandidates(needs, room) {
   };
 }
 
-/** The schedule has only the absences of its own people, and any member can cover. @param {Needs} needs @param {string[]} names @returns {Promise<Absence[]>} */
+/**
+ * The schedule has only the absences of its own people, and any member can cover.
+ * @param {Needs} needs @param {string[]} names @returns {Promise<Absence[]>}
+ */
 async function fetchPresentAbsences({ absences }, names) {
   const asked = names.slice(0, LOOKED_UP_MAX);
   await absences.lookUp(asked);

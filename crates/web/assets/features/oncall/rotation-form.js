@@ -42,7 +42,10 @@ function peopleField(names, members, label, { escalation }, changed) {
   );
 }
 
-/** Asks what an unsaved rotation would change. Without one, it tells the shifts as they are. @param {Needs} needs @param {string} room @param {string[]} [unsaved] */
+/**
+ * Asks what an unsaved rotation would change. Without one, it tells the shifts as they are.
+ * @param {Needs} needs @param {string} room @param {string[]} [unsaved]
+ */
 async function fetchPreview(needs, room, unsaved) {
   const count = Math.min(Math.max((unsaved?.[0].split(',').length ?? 0) + 1, PREVIEW_MIN), PREVIEW_MAX);
   const [before, after = before] = await Promise.all([
@@ -97,7 +100,12 @@ function timingFields(initial) {
   };
 }
 
-/** `turns` is today's order. @param {Needs} needs @param {string} room @param {RoomSchedule} schedule @param {{ names: string[], members: string[], reach?: import('../phones/reach.js').Reach, turns: string[] }} people @param {Timing} [proposed] */
+/**
+ * `turns` is today's order.
+ * @param {Needs} needs @param {string} room @param {RoomSchedule} schedule
+ * @param {{ names: string[], members: string[], reach?: import('../phones/reach.js').Reach, turns: string[] }} people
+ * @param {Timing} [proposed]
+ */
 function showRotationForm(needs, room, schedule, { names, members, reach, turns }, proposed) {
   const current = timingFields({ shift: schedule.names.length ? schedule.shift : '1w', start: schedule.start });
   const timing = proposed ? timingFields({ shift: proposed.shift, start: proposed.start || schedule.start }) : current;
@@ -182,7 +190,10 @@ function showRotationForm(needs, room, schedule, { names, members, reach, turns 
   preview();
 }
 
-/** `proposed` replaces today's order in the form, and `timing` the room's. @param {Needs} needs @param {string} room @param {string[]} proposed @param {Timing} [timing] */
+/**
+ * `proposed` replaces today's order in the form, and `timing` the room's.
+ * @param {Needs} needs @param {string} room @param {string[]} proposed @param {Timing} [timing]
+ */
 export async function editRotation(needs, room, proposed = [], timing = undefined) {
   const [today, schedule, { members, owner, problem, reach }] = await Promise.all([
     fetchShifts(needs.session, room, 1),

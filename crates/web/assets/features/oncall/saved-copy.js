@@ -44,7 +44,8 @@ export class SavedOnCall {
     const { keep, incidents, schedule, callable } = this.needs;
     const copy = JSON.parse(JSON.stringify(keep.get(SAVED_ON_CALL, {})), reviveInfinity);
     this.currentAt = this.savedAt = copy.currentAt ?? 0;
-    for (const saved of copy.incidents ?? []) Object.assign(incidents.meet(saved.id, saved.room), saved, { text: shorten(saved.text) });
+    for (const saved of copy.incidents ?? [])
+      Object.assign(incidents.meet(saved.id, saved.room), saved, { text: shorten(saved.text), asOf: this.currentAt });
     schedule.rooms = new Map(copy.rooms);
     callable.rooms = copy.callable ?? [];
     for (const room of [...schedule.rooms.keys(), ...incidents.open.map((incident) => incident.room)]) this.needs.chats.meet(room);

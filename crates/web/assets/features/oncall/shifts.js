@@ -102,7 +102,10 @@ export async function fetchOutlook(session, room) {
   };
 }
 
-/** Fetches a room's entries, as they are or with an `unsaved` rotation, or resolves with nothing. @param {Session} session @param {string} room @param {string[]} unsaved */
+/**
+ * Fetches a room's entries, as they are or with an `unsaved` rotation, or resolves with nothing.
+ * @param {Session} session @param {string} room @param {string[]} unsaved
+ */
 export async function fetchEntries(session, room, unsaved = []) {
   const { code, data } = await query(session, ['schedule', room, 'entries', ...unsaved]);
   /** @type {ScheduleEntry[]} */

@@ -54,6 +54,7 @@
  * @property {{ word: string, rank: number }} [severity] The sender's own word. A higher rank is more severe.
  * @property {Gravity} [seen] How bad it was when this page last showed it. A command without ids acts only on incidents that have this.
  * @property {Card} [card]
+ * @property {number} [asOf] For one from the stored copy, until its card is fetched: when it was last known to be right.
  */
 
 /**

@@ -17,7 +17,10 @@ const slugOf = (/** @type {string} */ tab) => tab.toLowerCase().replace(' ', '-'
 /** @returns {OnCallOptions} */
 const readOptions = () => ({ room: nameIn(`#${viewIn(location.hash)[2] ?? ''}`) || undefined, ...history.state?.onCall });
 
-/** `discuss` opens the thread of an incident. @param {Needs} needs @param {Extension[]} extensions @param {(incident: Incident) => void} discuss */
+/**
+ * `discuss` opens the thread of an incident.
+ * @param {Needs} needs @param {Extension[]} extensions @param {(incident: Incident) => void} discuss
+ */
 export function setUpOnCallView(needs, extensions, discuss) {
   const names = ['Incidents', 'Schedule', 'Heartbeats', ...extensions.map(({ name }) => name)];
   /** They are made when the view is first opened. @type {Record<string, OnCallTab> | undefined} */

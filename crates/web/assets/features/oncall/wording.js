@@ -94,7 +94,10 @@ export function describeState(incident, me, now) {
   return { state, label: `Acknowledged${by} until ${expiresAt === Infinity ? 'resolved' : formatShortTime(expiresAt, now)}` };
 }
 
-/** Like `describeState`, but claims that somebody is being paged only if that is known. @param {Needs} needs @param {Incident} incident @param {number} now */
+/**
+ * Like `describeState`, but claims that somebody is being paged only if that is known.
+ * @param {Needs} needs @param {Incident} incident @param {number} now
+ */
 export function describeIncident(needs, incident, now) {
   const { state, name, room, pending } = incident;
   const { isCurrent } = needs.incidents;

@@ -49,7 +49,10 @@ export async function exchangeWithPassword(needs, password, requests) {
 export const requestWithPassword = (needs, password, fields) =>
   repeatUntilDecided(async () => (await exchangeWithPassword(needs, password, [fields]))[0]);
 
-/** Sends one such request for an account that this page has signed out of. @param {Site} site @param {string} name @param {string} pass @param {string[]} fields */
+/**
+ * Sends one such request for an account that this page has signed out of.
+ * @param {Site} site @param {string} name @param {string} pass @param {string[]} fields
+ */
 export async function requestWithPass(site, name, pass, fields) {
   const send = async () => {
     const [login, reply] = await site.exchange([['login', name, pass], fields]);

@@ -38,7 +38,10 @@ async function encodeFace(image, square) {
   return encodeCanvas(pen, 'image/jpeg', QUALITY);
 }
 
-/** Lets the person crop a file, and saves it as their face. Resolves with why that cannot begin, if so. @param {Needs} needs @param {Blob} file */
+/**
+ * Lets the person crop a file, and saves it as their face. Resolves with why that cannot begin, if so.
+ * @param {Needs} needs @param {Blob} file
+ */
 export async function cropFace(needs, file) {
   const image = await createImageBitmap(file).catch(() => null);
   if (!image) return 'This browser cannot read this file as a picture. Choose a JPEG or PNG file.';

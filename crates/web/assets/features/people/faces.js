@@ -40,7 +40,10 @@ const loadPicture = (blob) =>
     };
   });
 
-/** The outbox's row for a change of the face of the account `chat`. `value` is the new one in base64. @param {Needs} needs  @returns {ActionKind} */
+/**
+ * The outbox's row for a change of the face of the account `chat`. `value` is the new one in base64.
+ * @param {Needs} needs @returns {ActionKind}
+ */
 export const describeFaceKind = (needs) => ({
   limit: LIMITS.day,
   describe: ({ value }) => (value ? 'Change the picture' : 'Remove the picture'),

@@ -29,7 +29,10 @@ export function parseContacts({ data, problem }) {
 /** @param {Session} session */
 export const listContacts = async (session) => parseContacts(await query(session, ['contact']));
 
-/** Sends `contact` after a login with the password. @param {Pick<Needs, 'passwords'>} needs @param {string} password @param {string[]} args */
+/**
+ * Sends `contact` after a login with the password.
+ * @param {Pick<Needs, 'passwords'>} needs @param {string} password @param {string[]} args
+ */
 export const askWithPassword = (needs, password, ...args) => needs.passwords.request(password, ['contact', ...args]);
 
 /** Sends `contact` for one account, with the rights of its password. @typedef {(...args: string[]) => Promise<Reply & { problem: string }>} AskContact */
@@ -39,7 +42,10 @@ export function bindPassword(needs, password) {
   return (...args) => askWithPassword(needs, password, ...args);
 }
 
-/** Sends a test page, never twice. Resolves with the reason if that has failed. @param {Session} session @param {string} method @returns {Promise<string>} */
+/**
+ * Sends a test page, never twice. Resolves with the reason if that has failed.
+ * @param {Session} session @param {string} method @returns {Promise<string>}
+ */
 export function sendTestPage(session, method) {
   return new Promise((resolve) => {
     const lost = () => resolve('There is no connection to the server. Try again.');

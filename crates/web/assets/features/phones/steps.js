@@ -10,7 +10,10 @@ import { drawTopic } from './topic.js';
 
 /** @import { Needs } from './index.js' */
 
-/** `onChange` is called when the method's state has changed, and `onDone` folds what is shown. @typedef {{ needs: Needs, method: string, onChange(): void, onDone(): void }} Guide */
+/**
+ * `onChange` is called when the method's state has changed, and `onDone` folds what is shown.
+ * @typedef {{ needs: Needs, method: string, onChange(): void, onDone(): void }} Guide
+ */
 
 const POLL_INTERVAL = 1500;
 

@@ -8,7 +8,20 @@ import { Pins, isMarkedPinned, markPinned } from './pins.js';
 
 /** @import { Given } from '../feature.js' */
 
-const NEEDS = /** @type {const} */ (['changed', 'chats', 'go', 'keep', 'logs', 'me', 'outbox', 'people', 'rows', 'session', 'traits']);
+const NEEDS = /** @type {const} */ ([
+  'changed',
+  'chats',
+  'go',
+  'keep',
+  'logs',
+  'me',
+  'outbox',
+  'people',
+  'rows',
+  'session',
+  'traits',
+  'versions',
+]);
 const USES = { attachments };
 /** @typedef {Given<typeof NEEDS, typeof USES> & { pins: Pins }} Needs */
 

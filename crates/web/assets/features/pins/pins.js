@@ -50,6 +50,8 @@ export class Pins {
   rooms = new Map();
   /** The rooms that were fetched since events could last be missed. @type {Set<string>} */
   checked = new Set();
+  /** Those of them that were not merely confirmed by their versions. @type {Set<string>} */
+  asked = new Set();
   /** The rooms whose pins have changed, and are fetched without delay. @type {Set<string>} */
   urgent = new Set();
   /** The request without a reply, and what has happened to its room's messages meanwhile. @type {PinFetch | null} */
@@ -121,6 +123,7 @@ export class Pins {
   /** Events may have been missed, so all rooms are fetched again. */
   check() {
     this.checked.clear();
+    this.asked.clear();
     this.burstLeft = BURST;
     if (this.fetching) this.urgent.add(this.fetching.room);
   }
@@ -135,6 +138,7 @@ export class Pins {
   drop(room) {
     this.rooms.delete(room);
     this.checked.delete(room);
+    this.asked.delete(room);
     this.urgent.delete(room);
     this.save(room);
   }
@@ -165,13 +169,33 @@ export class Pins {
   tick() {
     const { needs } = this;
     if (this.fetching || !needs.session.hasQuorum || !needs.chats.isListed || needs.chats.isListing || needs.logs.shown?.asked) return;
+    this.#compare();
     const unchecked = this.listUnchecked();
-    const first = unchecked.includes(needs.chats.open) ? needs.chats.open : [...this.urgent].find((room) => needs.chats.listed.has(room));
+    // Who may set the topic has no version, so the open room is always asked.
+    const isOpenDue = needs.chats.open.startsWith('#') && needs.chats.listed.has(needs.chats.open) && !this.asked.has(needs.chats.open);
+    const first = isOpenDue ? needs.chats.open : [...this.urgent].find((room) => needs.chats.listed.has(room));
     if (first) return this.fetch(first);
     if (!unchecked.length) return this.stamp();
+    const { versions } = needs;
+    // Their versions may show that most rooms are unchanged.
+    if (versions.isSupported && !unchecked.some((room) => versions.get(room))) return;
+    // A stored text may have been erased, so it does not wait.
+    const withTexts = unchecked.find((room) => this.linesOf(room).length);
+    if (withTexts) return this.fetch(withTexts);
     if (this.burstLeft > 0) this.burstLeft--;
     else if (needs.session.now - this.fetchedAt < FETCH_EVERY) return;
-    this.fetch(unchecked.find((room) => this.linesOf(room).length) ?? unchecked[0]);
+    this.fetch(unchecked[0]);
+  }
+
+  /** A copy with the present version of its room is right. No event tells of an expiry, but the version does. */
+  #compare() {
+    for (const [room, { version, lines }] of this.rooms) {
+      const stamp = this.needs.versions.get(room);
+      if (!stamp) continue;
+
+      if (stamp.version === version) this.checked.add(room);
+      else if (stamp.version !== version && lines.length && this.checked.has(room)) this.urgent.add(room);
+    }
   }
 
   /** Records that all copies are current. */
@@ -206,12 +230,18 @@ export class Pins {
   onFetched({ room, pinned, unpinned, edited, files, topicBy }, { code, data, fields }) {
     if (code === 'NOT_A_MEMBER' || code === 'NO_SUCH_ROOM') this.drop(room);
     this.checked.add(room);
+    this.asked.add(room);
     if (code) return;
     const fetched = data.map(message);
     const lines = fetched
       .filter(({ id }) => !unpinned.has(id) && !this.needs.logs.erased.includes(id))
       .map((line) => ({ ...line, text: edited.get(line.id) ?? line.text, ...(files.has(line.id) && { file: files.get(line.id) }) }));
-    this.rooms.set(room, { lines, savedAt: Date.now(), topicBy: topicBy ?? fields?.[4] ?? 'owner' });
+    this.rooms.set(room, {
+      lines,
+      savedAt: Date.now(),
+      topicBy: topicBy ?? fields?.[4] ?? 'owner',
+      version: this.needs.versions.get(room)?.version,
+    });
     this.save(room);
     if ([...pinned].some((id) => !this.has(room, id))) this.urgent.add(room);
   }

@@ -7,7 +7,7 @@
 
 /**
  * The pinned messages of a room as of the time `savedAt`, and who may set its topic.
- * @typedef {{ lines: (Line & { file?: Attached })[], savedAt: number, topicBy: string }} RoomPins
+ * @typedef {{ lines: (Line & { file?: Attached })[], savedAt: number, topicBy: string, version?: string }} RoomPins
  */
 
 const PREFIX = 'pins ';

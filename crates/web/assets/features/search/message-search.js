@@ -9,6 +9,8 @@ import { flat } from '../../store/text/text.js';
 import { plain } from '../../store/log.js';
 import { request } from '../../store/rooms.js';
 import { translateQuery } from './query.js';
+import { searchStored } from './stored-search.js';
+import { hasChanged } from '../../store/inputs.js';
 
 /** @import { Line, Texts } from '../../connection/wire.js' */
 /** @import { Needs } from './index.js' */
@@ -31,6 +33,8 @@ export class MessageSearch {
   wanted = PAGE;
   requestsLeft = REQUESTS_MAX;
   isAsking = false;
+  /** The results on this device. @type {Line[]} */
+  #stored = [];
 
   /** @param {Needs} needs @param {string} typed @param {number} now */
   constructor(needs, typed, now) {
@@ -51,11 +55,17 @@ export class MessageSearch {
     return lines.sort((a, b) => b.id - a.id);
   }
 
+  /** Whether the results come from this device, because no replica can give more. */
+  get isLocal() {
+    return !this.needs.session.isServed && this.isLoading && !this.settled.length;
+  }
+
   get hits() {
-    return this.settled.slice(0, this.wanted);
+    return (this.isLocal ? this.#stored : this.settled).slice(0, this.wanted);
   }
 
   get hasMore() {
+    if (this.isLocal) return this.#stored.length > this.wanted;
     return !this.problem && (this.series.length > 0 || this.settled.length > this.wanted);
   }
 
@@ -73,6 +83,10 @@ export class MessageSearch {
 
   /** Sends the next request, if one is needed. Call it again after a lost connection. */
   fetchNext() {
+    const { logs, me } = this.needs;
+    const isDue =
+      this.isLocal && hasChanged(this, [logs.erased.length, logs.list().map((log) => [log.lines.length, log.newest, log.version])]);
+    if (isDue) this.#stored = searchStored(logs.list(), this.query, me);
     if (this.isAsking || !this.isLoading || !this.needs.session.isLoggedIn) return;
     const series = this.series.reduce((newest, one) => (one.before > newest.before ? one : newest));
     // Of two `before:`, the server takes the last.

@@ -56,7 +56,10 @@ function translateTime(filter, value, now) {
   return isOneDay ? [after, `before:${next.toISOString()}`] : [after];
 }
 
-/** Translates a filter by name. `in:ops` means the room, unless only a person has that name. @param {Needs} needs @param {string} filter @param {string} value */
+/**
+ * Translates a filter by name. `in:ops` means the room, unless only a person has that name.
+ * @param {Needs} needs @param {string} filter @param {string} value
+ */
 function translateName(needs, filter, value) {
   const typed = foldName(value);
   const bare = typed.replace(/^@/, '');

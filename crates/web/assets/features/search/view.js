@@ -20,26 +20,30 @@ const BEFORE = 60;
 const ADDRESS = '#/search?';
 /** So many searches keep their results and their position. An older one is run again. */
 const KEPT_MAX = 10;
+const STORED_SCOPE =
+  'Until the servers are back, search covers only the messages that are stored on this device. It also finds parts of words.';
 const SCOPE = 'Search covers your own chats, and all public rooms.';
 
 /** Shows the part of a text that has the first of the words, with all of them marked. @param {string} text @param {string[]} words */
-function excerpt(text, words) {
+function excerpt(text, words, marksParts = false) {
   const line = flat(text, Infinity);
   const longestFirst = words.toSorted((a, b) => b.length - a.length);
-  const patterns = longestFirst.map((word) => (/^[\p{L}\p{N}]/u.test(word) ? `(?<![a-z\\d])${word}` : `${word}\ufe0f?`));
+  const patterns = longestFirst.map((word) =>
+    /^[\p{L}\p{N}]/u.test(word) ? `${marksParts ? '' : '(?<![a-z\\d])'}${word}` : `${word}\ufe0f?`,
+  );
   const parts = words.length ? line.split(new RegExp(`(${patterns.join('|')})`, 'iu')) : [line];
   if (parts[1] && parts[0].length > 2 * BEFORE) parts[0] = `…${[...parts[0]].slice(-BEFORE).join('')}`;
   return el('span', { className: 'excerpt', dir: directionOf(line) }, ...parts.map((part, at) => (at % 2 ? el('mark', {}, part) : part)));
 }
 
 /** @param {MessageSearch} search */
-function summarize({ needs, typed, hits, problem, isLoading, hasMore }) {
+function summarize({ needs, typed, hits, problem, isLoading, isLocal, hasMore }) {
   if (problem) return problem;
-  if (isLoading && !needs.session.hasQuorum)
-    return 'Search is unavailable, because too many servers are down. It continues when they are back.';
-  if (isLoading && !needs.session.isLoggedIn) return 'Search is unavailable without a connection. It continues when a server answers.';
-  if (isLoading && !hits.length) return 'Searching…';
   const words = `“${inside(typed)}”`;
+  if (isLocal)
+    return `${hasMore ? 'The newest ' : ''}${hits.length ? counting(hits.length, 'result') : 'No results'} for ${words} on this device`;
+  if (isLoading && !needs.session.isServed) return 'The search continues when the servers are back.';
+  if (isLoading && !hits.length) return 'Searching…';
   if (!hits.length) return hasMore ? `No recent results for ${words}` : `No results for ${words}`;
   return `${hasMore ? 'The newest ' : ''}${counting(hits.length, 'result')} for ${words}`;
 }
@@ -127,7 +131,14 @@ export function setUpSearch(needs) {
     return el(
       'li',
       {},
-      el('button', { onclick: () => openHit(chat, line.id) }, avatar(line.from), head, ' ', excerpt(line.text, search?.query.words ?? [])),
+      el(
+        'button',
+        { onclick: () => openHit(chat, line.id) },
+        avatar(line.from),
+        head,
+        ' ',
+        excerpt(line.text, search?.query.words ?? [], search?.isLocal),
+      ),
     );
   }
 
@@ -158,7 +169,7 @@ export function setUpSearch(needs) {
     if (!shown) return;
     put($('found'), summarize(search));
     const notes = search.query.unknownFilters.map((filter) => `“${inside(filter)}” is not a filter, so it counts as a word.`);
-    put($('scope'), [...notes, SCOPE].join(' '));
+    put($('scope'), [...notes, search.isLocal ? STORED_SCOPE : SCOPE].join(' '));
     $('older').hidden = !hasMore || (isLoading && !hits.length);
     $('tips').hidden = hits.length > 0 || isLoading;
     isReturning ||= Boolean(wasHidden || isAnother);

@@ -13,7 +13,10 @@ import { all } from '../../widgets/dom.js';
 
 /** By the names of the buttons. Each gets its button's value. @typedef {Record<string, (item: Item, value: string) => void>} Deeds */
 
-/** Deletes one's own message after a question. Resolves with whether the answer was yes. @param {Pick<Store, 'chats' | 'messages'>} store @param {{ id: number, to: string }} line */
+/**
+ * Deletes one's own message after a question. Resolves with whether the answer was yes.
+ * @param {Pick<Store, 'chats' | 'messages'>} store @param {{ id: number, to: string }} line
+ */
 export async function confirmErasure({ chats, messages }, { id, to }) {
   const [chat, isRoom] = [chats.open, to.startsWith('#')];
   const note = 'This cannot be undone. The text stays in the log of the server, so if it had a password, change that password.';

@@ -9,7 +9,8 @@ import { mayMention } from '../../store/text/mentions.js';
 /** @import { Store } from '../../store/store.js' */
 
 /**
- * @param {Pick<Store, 'alerts' | 'chats' | 'directory' | 'me' | 'people' | 'threads' | 'traits'>} store @param {Log} log @param {Item[]} items
+ * @param {Pick<Store, 'alerts' | 'chats' | 'directory' | 'me' | 'people' | 'threads' | 'traits'>} store @param {Log} log
+ * @param {Item[]} items
  */
 export function annotateItems(store, log, items) {
   const { alerts, me, people, traits } = store;

@@ -17,7 +17,10 @@ import { Scroller } from './scrolling.js';
 /** @import { Row } from '../../widgets/dom.js' */
 /** @import { Pane } from '../../widgets/panes.js' */
 
-/** What is to come into view: a message, the *New* line, the end, or a place that the reader has left. @typedef {number | 'new' | 'end' | NonNullable<Place>} Goal */
+/**
+ * What is to come into view: a message, the *New* line, the end, or a place that the reader has left.
+ * @typedef {number | 'new' | 'end' | NonNullable<Place>} Goal
+ */
 
 /** A window holds at most one row for so many pixels of its height, since its bars hold none. */
 const PIXELS_PER_ROW = 32;
@@ -52,7 +55,10 @@ export function setUpList(store, pane, { features, signal, onGrown, onMissing })
   let isOpening = false;
   /** The items that have rows. @type {Item[]} */
   let shown = [];
-  /** The goal to which the next `measure` scrolls, and the position of its row. @type {{ goal: Goal, at: number, isFound: boolean } | undefined} */
+  /**
+   * The goal to which the next `measure` scrolls, and the position of its row.
+   * @type {{ goal: Goal, at: number, isFound: boolean } | undefined}
+   */
   let arrival;
   /** Whether the log has items above and below those rows, and whether the range can grow. */
   let [hasAbove, hasBelow, mayGrow] = [false, false, false];
@@ -63,7 +69,7 @@ export function setUpList(store, pane, { features, signal, onGrown, onMissing })
   /** @param {Goal | undefined} goal */
   const idOf = (goal) => (goal === 'new' ? marks.mark : typeof goal === 'object' ? goal.id : Number(goal) || undefined);
   /** A stored copy is shown at the place that it suggests, and again when the cluster has had its say. */
-  const isProvisional = () => isOpening && session.hasQuorum && !(marks.isCurrent && pane.log?.isChecked);
+  const isProvisional = () => isOpening && session.hasQuorum && !(marks.isCurrent && pane.log?.isChecked && !pane.log.lacks);
   const showsNewest = () => scroller.isPinned && !wanted && pane.isVisible;
 
   function followPane() {

@@ -114,7 +114,10 @@ function threadButton(replies, summary) {
   );
 }
 
-/** The nodes of each row's text. They stay while the text does, and with them what was unfolded or selected. @type {WeakMap<Row, Node[]>} */
+/**
+ * The nodes of each row's text. They stay while the text does, and with them what was unfolded or selected.
+ * @type {WeakMap<Row, Node[]>}
+ */
 const texts = new WeakMap();
 
 /** @param {Row} content @param {Item} item @param {string} me */
@@ -145,7 +148,8 @@ function listLooks({ state, isNext, isMine, isCall, isEdited, isRoot, from, text
 
 /**
  * Makes a row show its item.
- * @param {Row} node @param {Item} item @param {string} me @param {(item: Item) => Node} showFile @param {HTMLElement} [card] stands for the text
+ * @param {Row} node @param {Item} item @param {string} me @param {(item: Item) => Node} showFile
+ * @param {HTMLElement} [card] stands for the text
  */
 export function updateRow(node, item, me, showFile, card) {
   if (!item.text) return;

@@ -32,10 +32,16 @@ export class Scroller {
   #box;
   /** The row that was last sought or clicked. @type {Row | null} */
   #chosen = null;
-  /** Where the reader was when the list had this width. The *anchor* stays where it is, whatever comes above it. @type {{ anchor?: Row, offset: number, width: number, top: number }} */
+  /**
+   * Where the reader was when the list had this width. The *anchor* stays where it is, whatever comes above it.
+   * @type {{ anchor?: Row, offset: number, width: number, top: number }}
+   */
   #place = { offset: 0, width: 0, top: 0 };
 
-  /** `onScroll` is told whether the reader has moved the list. @param {Row} box @param {(isByReader: boolean) => void} onScroll @param {AbortSignal} signal */
+  /**
+   * `onScroll` is told whether the reader has moved the list.
+   * @param {Row} box @param {(isByReader: boolean) => void} onScroll @param {AbortSignal} signal
+   */
   constructor(box, onScroll, signal) {
     this.#box = box;
     box.onscroll = () => {

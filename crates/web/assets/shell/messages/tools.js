@@ -14,7 +14,10 @@ import { $, all, around, isTouch, visible } from '../../widgets/dom.js';
 
 const LINE = '.line:not(.note)';
 
-/** Both panes share the buttons. Returns the function that draws them. @param {Store} store @param {Pane} pane @param {Deeds} deeds @param {(item: Item) => MenuEntry[]} listMore */
+/**
+ * Both panes share the buttons. Returns the function that draws them.
+ * @param {Pick<Store, 'chats' | 'threads'>} store @param {Pane} pane @param {Deeds} deeds @param {(item: Item) => MenuEntry[]} listMore
+ */
 export function setUpTools(store, pane, deeds, listMore) {
   const box = pane.part('log');
   const tools = $('tools');

@@ -28,8 +28,8 @@ const BATCH = 100;
 /** A person who is shown is looked up again after this time. */
 const FRESH_FOR = 60_000;
 const CACHED_MAX = 5000;
-/** The browser stores this many display names, so that the next visit shows them at once. */
-const STORED_MAX = 300;
+/** A stored person counts as looked up this long ago. */
+const LONG_AGO = -Number.MAX_SAFE_INTEGER;
 /** A search for suggestions reads at most this many pages of `people`. */
 const SEARCH_PAGES_MAX = 3;
 
@@ -63,20 +63,32 @@ export class People {
   /** The names that a view has shown since their last lookup. No draw may come when they get old. @type {Set<string>} */
   shown = new Set();
   isAsking = false;
-  /** The display names that are known. It is replaced when one changes, so a view that shows names can take it as an input. @type {Readonly<Texts>} */
+  /**
+   * The display names that are known. It is replaced when one changes, so a view that shows names can take it as an input.
+   * @type {Readonly<Texts>}
+   */
   names = Object.freeze({});
   /** The same for the hashes of pictures. @type {Readonly<Texts>} */
   pictures = Object.freeze({});
 
-  /** @param {Pick<Store, 'chats' | 'keep' | 'logs' | 'me' | 'session'>} store */
+  /** @param {Pick<Store, 'chats' | 'logs' | 'session' | 'traits'>} store */
   constructor(store) {
     this.store = store;
   }
 
-  /** Loads the display names that the browser has stored. */
-  restore() {
-    for (const [name, displayName] of this.store.keep.get('people', []))
-      this.cache.set(name, { person: unknownPerson(name, displayName), fetchedAt: -Infinity });
+  /** Takes the people of the stored copy. @param {Person[]} stored */
+  restore(stored) {
+    this.update(
+      stored.filter(({ name }) => !this.cache.has(name)),
+      LONG_AGO,
+    );
+  }
+
+  /** Schedules a lookup of those accounts that are not known. @param {string[]} names */
+  meet(names) {
+    const unknown = [...new Set(names)].filter((name) => !this.isKnown(name));
+    this.refresh(unknown);
+    this.store.traits.refresh(unknown);
   }
 
   /** Returns what is known of an account, and schedules a lookup if that is missing or old. @param {string} name */
@@ -166,23 +178,16 @@ export class People {
   }
 
   /** @param {Person[]} people */
-  update(people) {
-    const { keep, me } = this.store;
-    const { now } = this.store.session;
+  update(people, fetchedAt = this.store.session.now) {
     const hasNewName = people.some(({ name, displayName }) => displayName !== this.peek(name));
     const hasNewPicture = people.some(({ name, picture }) => picture !== this.cache.get(name)?.person.picture);
     for (const person of people) {
       this.cache.delete(person.name);
-      this.cache.set(person.name, { person, fetchedAt: now });
+      this.cache.set(person.name, { person, fetchedAt });
     }
     for (const name of [...this.cache.keys()].slice(0, -CACHED_MAX)) this.cache.delete(name);
     if (hasNewPicture) this.pictures = this.#tabulate('picture');
-    if (!hasNewName) return;
-    this.names = this.#tabulate('displayName');
-    const all = [...this.cache.values()].filter(({ person }) => person.displayName);
-    if (keep.get('name') !== me) return;
-    const named = all.slice(-STORED_MAX);
-    keep.set('people', named.length ? named.map(({ person }) => [person.name, person.displayName]) : undefined);
+    if (hasNewName) this.names = this.#tabulate('displayName');
   }
 
   /** @param {'displayName' | 'picture'} field */
