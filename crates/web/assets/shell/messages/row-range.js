@@ -6,9 +6,9 @@
 
 /** A range grows until it has this many rows on each side of its centre. */
 export const MARGIN = 64;
-export const STEP = 16;
+export const STEP = 8;
 /** A range is cut to this many rows on each side of its centre. Unless it is at the end, that waits until it has twice as many in all. */
-export const SIDE_MAX = 150;
+export const SIDE_MAX = 72;
 
 /**
  * @param {object} list
