@@ -358,3 +358,21 @@ fn after_a_sign_out_the_company_login_asks_who_is_there() {
 fn web_clients_keep_working_behind_nginx_while_the_cluster_is_upgraded() {
     browse("connection/upgrade.mjs");
 }
+
+#[test]
+#[ignore = "needs Chromium"]
+fn the_chats_and_the_place_of_the_reader_are_kept_on_the_device() {
+    browse("chat/stored-copy.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn stored_copies_follow_the_cluster_through_random_deeds_and_a_restore() {
+    browse("connection/random-days.mjs");
+}
+
+#[test]
+#[ignore = "nightly: it starts fifty browser pages, with this release and the previous one"]
+fn fifty_stored_copies_do_not_delay_an_acknowledgement_during_a_failover() {
+    browse("connection/crowd.mjs");
+}

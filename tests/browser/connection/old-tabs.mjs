@@ -6,6 +6,7 @@ import { test } from 'node:test';
 
 import { RELEASED } from '../../push/released.mjs';
 import { box, button, line, say, startReplicas, status, until, url } from '../support/real.mjs';
+import { readCopy } from '../support/stored-copy.mjs';
 import { DAY, MINUTE, beginEdit, changeRoom, connectPages, cutPages, elsewhere, held } from '../support/waiting.mjs';
 import { openTab, prepare, readMessages, readTexts, skip } from '../support/waiting.mjs';
 
@@ -123,4 +124,34 @@ test('a new tab lets the fresh page of an old one through, and stops a late one'
   connectPages();
   await until('the page has arrived', async () => (await readTexts('dee')).includes('in time'));
   assert.deepEqual(await readTexts('dee'), ['hello', 'in time']);
+});
+
+test('a draft, a waiting message and a waiting file survive the upgrade, and signing out in an old tab ends the stored copy', async () => {
+  await serveWith(RELEASED);
+  const page = await prepare('eve', ['hello'], { serviceWorkers: 'block' });
+  const old = await openTab(page, 'eve');
+  await status(old, 'connected').waitFor();
+  cutPages();
+  await say(page, 'a waiting message');
+  await page.locator('#file').setInputFiles({ name: 'notes.txt', mimeType: 'text/plain', buffer: Buffer.from('notes') });
+  await say(page, 'a waiting file');
+  await until('the file is stored', () => page.evaluate(() => !window.onbeforeunload));
+  await box(page, 'Message').fill('a draft');
+  const address = page.url();
+  await page.goto('about:blank');
+  await serveWith(undefined);
+  connectPages();
+  await page.goto(address);
+  await until('both have arrived', async () => (await readTexts('eve')).length >= 3);
+  assert.equal(await box(page, 'Message').inputValue(), 'a draft');
+  await say(old, 'from the old tab');
+  await until('it is stored', async () => (await readCopy(page)).includes('from the old tab'));
+  assert.deepEqual(await readTexts('eve'), ['hello', 'a waiting message', 'a waiting file', 'from the old tab']);
+
+  await page.close();
+  await old.locator('#me').click();
+  await button(old, 'Sign out').click();
+  await button(old, 'Sign in').waitFor();
+  await old.reload();
+  await until('the copy is deleted', async () => !(await readCopy(old)));
 });
