@@ -307,7 +307,7 @@ test('on a phone, a notice stays below the header that an incident has pushed do
   await look(page, 'notice');
 });
 
-test('search says what it covers, what it does not know, and when it must wait for a majority', async () => {
+test('search says what it covers, what it does not know, and when it has only this device', async () => {
   const page = await signIn('anna');
   /** @param {string} typed @param {string} expected */
   async function search(typed, expected) {
@@ -325,7 +325,8 @@ test('search says what it covers, what it does not know, and when it must wait f
   await shows(page, '“is:” is not a filter');
   await look(page, 'search');
   for (const id of [2, 3]) await order('kill', id);
-  await search('hello from:zed', 'No results for “hello from:zed” on this device');
+  await search('hello from:zed', '1 result for “hello from:zed” on this device');
   await order('restart', 2);
+  await page.locator('#found', { hasText: 'on this device' }).waitFor({ state: 'hidden' });
   await shows(page, '1 result');
 });

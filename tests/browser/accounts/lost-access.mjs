@@ -95,7 +95,7 @@ async function readChats(page, { name, room }) {
     [room, 'room-message'],
   ]) {
     await open(page, chat);
-    await until(`${text} is stored`, async () => (await readStored(page)).includes(text));
+    await until(`${text} is stored`, async () => (await readCopy(page)).includes(text));
   }
   await page.waitForFunction((room) => localStorage[`plainsong.pins ${room}`] && localStorage['plainsong.oncall'], room);
   await page.evaluate(() => navigator.serviceWorker.ready.then(() => {}));

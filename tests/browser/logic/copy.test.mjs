@@ -138,6 +138,17 @@ for (const hasVersions of [true, false]) {
   });
 }
 
+test('an erasure in a chat that is not checked leaves the device at once, and takes nothing else along', () => {
+  const { ann, bob, post } = team('#ops');
+  bob('send|#ops|stays');
+  const id = post('send|#ops|hunter2');
+  ann.settle();
+  ann.talk.logs.checkNext('#ops');
+  bob(`erase|${id}`);
+  while (ann.hear());
+  assert.deepEqual(stored(ann, 'chat #ops'), ['stays']);
+});
+
 test('an expiry, of which no event tells, leaves the copy within a minute', () => {
   const { fake, ann, bob } = team('#ops');
   bob('send|#ops|expires', 'send|#ops|stays');

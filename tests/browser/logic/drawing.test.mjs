@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { readResolved } from '../../../crates/web/assets/features/oncall/past-incidents.js';
-import { MARGIN, SIDE_MAX, STEP, canGrow, chooseRange } from '../../../crates/web/assets/shell/messages/row-range.js';
+import { MARGIN, RANGE_MAX, SIDE_MAX, STEP, canGrow, chooseRange } from '../../../crates/web/assets/shell/messages/row-range.js';
 import { formatDate } from '../../../crates/web/assets/store/dates.js';
 import { Fake } from '../support/fake.mjs';
 import { joined, numbers } from '../support/pages.mjs';
@@ -96,7 +96,7 @@ test('a range of rows begins with a screenful, grows in steps, and stays short w
       assert.ok(built.from - grown.from <= STEP && grown.to - built.to <= STEP);
       built = grown;
     }
-    assert.ok(built.to - built.from <= (centre < length ? 2 * SIDE_MAX : SIDE_MAX));
+    assert.ok(built.to - built.from <= (centre < length ? RANGE_MAX : SIDE_MAX));
   }
 });
 

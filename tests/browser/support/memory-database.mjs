@@ -38,6 +38,7 @@ export class MemoryDatabase {
         this.delete();
         onFull();
       },
+      edit: (key, change) => this.records.has(key) && this.records.set(key, change(`${this.records.get(key)}`)),
       delete: async () => this.delete(),
       close: () => this.#watchers.delete(onLost),
     };

@@ -6,7 +6,7 @@ import { putAttribute, sync } from '../../widgets/dom.js';
 import { describeIntro, makeChatIntro } from '../chat-header.js';
 import { annotateItems } from './items.js';
 import { setUpReadMarks } from './read-marks.js';
-import { MARGIN, SIDE_MAX, STEP, canGrow, chooseRange } from './row-range.js';
+import { MARGIN, RANGE_MAX, STEP, canGrow, chooseRange } from './row-range.js';
 import { makeRow, updateRow } from './row.js';
 import { Scroller } from './scrolling.js';
 
@@ -101,7 +101,7 @@ export function setUpList(store, pane, { features, signal, onGrown, onMissing })
     const { log } = pane;
     if (!log) return;
     const isInPlace = !scroller.isPinned || log.isLive;
-    if (isInPlace && shown.length < 2 * SIDE_MAX && shown.some(({ isStorm }) => isStorm)) return;
+    if (isInPlace && shown.length < RANGE_MAX && shown.some(({ isStorm }) => isStorm)) return;
     if (isInPlace) logs.shorten(log, scroller.isPinned ? undefined : scroller.anchor?.item.id);
     else if (pane.isThread) store.threads.open(log.root, true);
     else logs.setWindow();

@@ -7,8 +7,9 @@
 /** A range grows until it has this many rows on each side of its centre. */
 export const MARGIN = 64;
 export const STEP = 8;
-/** A range is cut to this many rows on each side of its centre. Unless it is at the end, that waits until it has twice as many in all. */
+/** A range is cut to this many rows on each side of its centre. Unless it is at the end, that waits until it exceeds `RANGE_MAX`. */
 export const SIDE_MAX = 72;
+export const RANGE_MAX = 3 * SIDE_MAX;
 
 /**
  * @param {object} list
@@ -26,7 +27,7 @@ export function chooseRange({ length, centre, screenful, built }, step) {
     to = Math.max(to, built.to, Math.min(built.to + step, centre + MARGIN));
   }
   [from, to] = [Math.max(from, 0), Math.min(to, length)];
-  if (centre < length && to - from <= 2 * SIDE_MAX) return { from, to };
+  if (centre < length && to - from <= RANGE_MAX) return { from, to };
   return { from: Math.max(from, centre - SIDE_MAX), to: Math.min(to, centre + SIDE_MAX) };
 }
 

@@ -11,7 +11,7 @@ import { hasChanged } from '../inputs.js';
 import { readCopyId, renewCopy, startCopyClock } from './lifetime.js';
 import { deleteOldLogs, readOldLogs } from './previous-release.js';
 import { chooseKept, rankChats } from './ranking.js';
-import { describeLog, describePeople, describeSidebar, keyOf, restoreLog, restorePeople, restoreSidebar } from './records.js';
+import { amendRecord, describeLog, describePeople, describeSidebar, keyOf, restoreLog, restorePeople, restoreSidebar } from './records.js';
 
 /** @import { Line } from '../../connection/wire.js' */
 /** @import { Database } from './database.js' */
@@ -184,12 +184,17 @@ export class Copy {
     for (const log of this.#store.logs.list(chat)) log.isSaved = false;
   }
 
-  /** These logs have lost or changed a text. @param {Log[]} amended */
-  onAmended(amended) {
+  /**
+   * These messages have a new text, or are erased. An unchecked log must not be written, so its record is edited.
+   * @param {number[]} ids @param {string | undefined} text @param {Log[]} amended the logs that had any
+   */
+  onAmended(ids, text, amended) {
     const { keep, logs } = this.#store;
     this.save();
-    for (const log of logs.listStorable()) if (amended.includes(log) && !log.isSaved) this.remove(log);
     if (this.#isOwn()) deleteOldLogs(keep);
+    if (!this.#isWritable()) return;
+    const unchecked = logs.listStorable().filter((log) => amended.includes(log) && !log.isSaved);
+    for (const log of unchecked) this.#database.edit(`${this.#id} ${keyOf(log)}`, (stored) => amendRecord(stored, ids, text));
   }
 
   /** The account cannot read a chat any more. @param {string} chat */
@@ -314,10 +319,14 @@ export class Copy {
     }
   }
 
+  #isWritable() {
+    return Boolean(this.#id) && !this.#isYielding && this.#id === readCopyId(this.#store.keep) && this.#isOwn();
+  }
+
   /** @param {Map<string, string | undefined>} changes */
   #write(changes) {
     const id = this.#id;
-    if (!id || this.#isYielding || id !== readCopyId(this.#store.keep) || !this.#isOwn()) return;
+    if (!this.#isWritable()) return;
     this.#database.write(new Map([...changes].map(([key, text]) => [`${id} ${key}`, text])), () => {
       const stored = [...this.#sizes].reduce((sum, [key, size]) => sum + (this.#leftOut.has(key) ? 0 : size), 0);
       this.#budget = Math.min(this.#budget, stored) / 2;

@@ -9,6 +9,7 @@ const RECORDS = 'records';
  * @property {(done: (keys: string[]) => void) => void} listKeys
  * @property {(keys: string[], done: (texts: (string | undefined)[]) => void) => void} read
  * @property {(changes: Map<string, string | undefined>, onFull: () => void) => void} write stores and deletes records, all or none
+ * @property {(key: string, change: (text: string) => string) => void} edit changes a record if it exists, in one step for all tabs
  * @property {() => Promise<unknown>} delete
  * @property {() => void} close
  */
@@ -52,13 +53,13 @@ export function openDatabase(onLost) {
     }));
 
   /**
-   * Runs a transaction to its end.
+   * Runs a transaction to its end. A page may close at any moment, so it commits at once, unless `begin` goes on with an answer.
    * @template T @param {IDBTransactionMode} mode @param {(records: IDBObjectStore) => T} begin @returns {Promise<T>}
    */
-  async function run(mode, begin) {
+  async function run(mode, begin, goesOn = false) {
     const transaction = (opened ?? (await open())).transaction(RECORDS, mode, { durability: 'relaxed' });
     const result = begin(transaction.objectStore(RECORDS));
-    transaction.commit();
+    if (!goesOn) transaction.commit();
     return new Promise((resolve, reject) => {
       transaction.oncomplete = () => resolve(result);
       transaction.onabort = () => reject(transaction.error);
@@ -88,6 +89,14 @@ export function openDatabase(onLost) {
           if (error?.name === 'QuotaExceededError') onFull();
         },
       ),
+    edit(key, change) {
+      /** @param {IDBObjectStore} records */
+      const begin = (records) => {
+        const request = records.get(key);
+        request.onsuccess = () => request.result && records.put(change(request.result), key);
+      };
+      run('readwrite', begin, true).catch(deleteDatabase);
+    },
     delete: deleteDatabase,
     close,
   };

@@ -57,6 +57,16 @@ export function restoreLog(record, summaries) {
   return log;
 }
 
+/**
+ * Returns the record of a log in which these messages have a new text, or are erased. The features' annexes may quote them, and are dropped.
+ * @param {string} stored @param {number[]} ids @param {string} [text]
+ */
+export function amendRecord(stored, ids, text) {
+  const summaries = new Map();
+  const log = restoreLog(JSON.parse(stored), summaries);
+  return log.amend(ids, text) ? JSON.stringify({ ...describeLog(log, summaries), annexes: {} }) : stored;
+}
+
 /** @typedef {Pick<Store, 'alerts' | 'chats' | 'directory' | 'groups' | 'stars' | 'unreadMarks'>} SidebarParts */
 
 /** It names no room that the account is not in. @param {SidebarParts} store */
