@@ -93,7 +93,7 @@ test('after a reload in an outage, chats, threads, cards, Activity and search wo
   await page.locator('#log .card-age', { hasText: /^Checked/ }).waitFor();
   await page.locator('#query').fill('ailove');
   await page.keyboard.press('Enter');
-  await page.locator('#found', { hasText: '1 result for “ailove” on this device' }).waitFor();
+  await page.locator('#found', { hasText: /^1 result for .*ailove.* on this device/ }).waitFor();
   assert.match((await ann.lines('chats')).join('\n'), /^chat\|#db\|\d+\|[^|]+\|\d+\|[1-9]/m);
 
   connectPages();
@@ -182,7 +182,8 @@ test('Back and reopening return to the place of the reader, unless that was the 
   await page.keyboard.press('Enter');
   await page.locator('#hits button').first().click();
   await line(page, 'line 3').waitFor();
-
+  await page.goBack();
+  await page.locator('#results').waitFor();
   await page.goBack();
   await awaitPlace();
 

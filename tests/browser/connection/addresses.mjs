@@ -14,7 +14,8 @@ const WITH_WINDOW = 'Sign out (opens a window for the other addresses)';
 /** The addresses of these hosts, at the two replicas in turn. @param {string[]} hosts */
 const at = (...hosts) => hosts.map((host, place) => doors[place % 2].replace('127.0.0.1', host));
 const tickets = () => fake.accounts.get('alice')?.tickets.size;
-const stored = (/** @type {Page} */ page) => page.evaluate(() => Object.keys(localStorage));
+const stored = (/** @type {Page} */ page) =>
+  page.evaluate(async () => [...Object.keys(localStorage), ...(await indexedDB.databases()).map(({ name }) => name)]);
 
 /** One browser, signed in at each address. Only the first tab stays open. @param {Hand} hand @param {string[]} addresses */
 async function signedIn(hand, addresses) {

@@ -2,7 +2,7 @@
 // The stored copy and its upkeep, against the cluster in memory. A `settle` lets 25 seconds pass.
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 
 import { searchStored } from '../../../crates/web/assets/features/search/stored-search.js';
 import { isCopyExpired } from '../../../crates/web/assets/store/copy/lifetime.js';
@@ -230,6 +230,20 @@ test('the copy is bounded, and keeps the most important chats', () => {
   ann.talk.show('#room-0');
   ann.settle();
   assert.equal(ann.texts().length, 1);
+});
+
+test('the copy gives way to a file, and is written again when none waits', async () => {
+  const { ann, bob } = team('#ops');
+  bob('send|#ops|hello');
+  ann.settle();
+  const { copy, outbox } = ann.talk;
+  const waiting = mock.getter(outbox, 'actions', () => [{ file: {} }]);
+  await copy.giveWay();
+  copy.save();
+  assert.equal(ann.database.text, '');
+  waiting.mock.restore();
+  copy.save();
+  assert.deepEqual(stored(ann, 'chat #ops'), ['hello']);
 });
 
 test('a copy without its id is never read, and is deleted', () => {

@@ -263,7 +263,8 @@ export class Copy {
     const { chats, keep, logs, outbox, session } = this.#store;
     if (!session.isServed || !chats.isListed) return;
     this.#writtenAt = session.now;
-    if (this.#isYielding) this.#isYielding = outbox.actions.some(({ file }) => file);
+    this.#isYielding &&= outbox.actions.some(({ file }) => file);
+    if (this.#isYielding) return;
     const id = readCopyId(keep);
     if (id !== this.#id) this.#forgetWritten();
     this.#id = id;
