@@ -155,7 +155,7 @@ export class Logs {
     activity.amend(ids, text);
     quotes.amend(ids, text);
     for (const log of amended) log.isSaved = false;
-    copy.onAmended(ids, text, amended);
+    copy.onAmended(ids, text);
   }
 
   /** Events may have been missed. The open chat is checked at once, and the others by the upkeep. */

@@ -185,16 +185,17 @@ export class Copy {
   }
 
   /**
-   * These messages have a new text, or are erased. An unchecked log must not be written, so its record is edited.
-   * @param {number[]} ids @param {string | undefined} text @param {Log[]} amended the logs that had any
+   * These messages have a new text, or are erased. The records that cannot be written from a checked log are edited.
+   * @param {number[]} ids @param {string} [text]
    */
-  onAmended(ids, text, amended) {
+  onAmended(ids, text) {
     const { keep, logs } = this.#store;
     this.save();
     if (this.#isOwn()) deleteOldLogs(keep);
     if (!this.#isWritable()) return;
-    const unchecked = logs.listStorable().filter((log) => amended.includes(log) && !log.isSaved);
-    for (const log of unchecked) this.#database.edit(`${this.#id} ${keyOf(log)}`, (stored) => amendRecord(stored, ids, text));
+    const unsaved = logs.listStorable().flatMap((log) => (log.isSaved ? [] : keyOf(log)));
+    for (const key of [...unsaved, ...this.#unread].filter((key) => key.includes(' ')))
+      this.#database.edit(`${this.#id} ${key}`, (stored) => amendRecord(stored, ids, text));
   }
 
   /** The account cannot read a chat any more. @param {string} chat */
