@@ -1,5 +1,5 @@
 // @ts-check
-// The names that mention a *team*: `@oncall`, `@oncall-ops` and `@ops`. The server decides whom they reach (chat/src/rules/mentions.rs).
+// The names that mention a *team*: `@oncall`, `@oncall-ops` and `@ops`. The server decides whom they reach (chat/src/core/mentions.rs).
 // This file follows its rule with the rooms that this account knows, to highlight names and to word warnings. Pure.
 
 import { PAGER } from '../connection/wire.js';
