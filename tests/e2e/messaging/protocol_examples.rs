@@ -82,6 +82,10 @@ impl Stage {
                 self.early_refusal = Some(line);
                 continue;
             }
+            // Replicas fail one after another, so for a moment the last report of one of them may still name the leader.
+            if page.starts_with("note|NO_QUORUM|") && line.starts_with("note|NO_LEADER|") {
+                continue;
+            }
             let from = line.strip_prefix("msg|").and_then(|rest| rest.split('|').nth(1));
             if from != Some(self.person.as_str()) || page.starts_with("msg|") {
                 return line;
